@@ -6,20 +6,20 @@
 using Membership.Bench.Detect;
 using Membership.Namespaces;
 
-if (Requirements.Missing() is { } missing)
+if (NamespaceTestRequirements.DescribeMissing() is { } missing)
 {
     Console.Error.WriteLine($"detect: {missing}");
     return 77;
 }
 
-var options = DetectOptions.Parse(args);
+var options = DetectionBenchmarkOptions.Parse(args);
 if (options is null)
 {
-    Console.Error.WriteLine($"usage: detect [--runs N] [--look SECONDS] [--only {string.Join(',', Measurements.All.Keys)}] [--nodes N] [--timing lan|fast]");
+    Console.Error.WriteLine($"usage: detect [--runs N] [--look SECONDS] [--only {string.Join(',', FailureDetectionBenchmark.All.Keys)}] [--nodes N] [--timing lan|fast]");
     return 64;
 }
 
-Console.WriteLine($"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {Measurements.LoadPerSecond} messages/s of {Measurements.LoadBytes} bytes, {Environment.ProcessorCount} cores, {options.Runs} runs");
+Console.WriteLine($"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {FailureDetectionBenchmark.LoadMessagesPerSecond} messages/s of {FailureDetectionBenchmark.LoadMessageBytes} bytes, {Environment.ProcessorCount} cores, {options.RunCount} runs");
 Console.WriteLine();
 Console.WriteLine("| measurement | runs | p50 | p99 | max | target | |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
@@ -28,7 +28,7 @@ foreach (var name in options.SelectedMeasurements)
 {
     try
     {
-        await foreach (var row in Measurements.All[name](options))
+        await foreach (var row in FailureDetectionBenchmark.All[name](options))
         {
             Console.WriteLine(row.Text);
             if (!row.IsTargetMet) failed++;

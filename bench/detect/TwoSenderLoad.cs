@@ -5,12 +5,12 @@ namespace Membership.Bench.Detect;
 /// <summary>Generates background message load through the first and the last of the given nodes.</summary>
 internal sealed class TwoSenderLoad(IReadOnlyList<ClusterNode> nodes) : IAsyncDisposable
 {
-    private readonly RingLoad _first = new(nodes[0], Measurements.LoadPerSecond, Measurements.LoadBytes);
-    private readonly RingLoad _last = new(nodes[^1], Measurements.LoadPerSecond, Measurements.LoadBytes);
+    private readonly RingLoadGenerator _first = new(nodes[0], FailureDetectionBenchmark.LoadMessagesPerSecond, FailureDetectionBenchmark.LoadMessageBytes);
+    private readonly RingLoadGenerator _last = new(nodes[^1], FailureDetectionBenchmark.LoadMessagesPerSecond, FailureDetectionBenchmark.LoadMessageBytes);
 
-    public long Sent => _first.Sent + _last.Sent;
+    public long SentCount => _first.SentCount + _last.SentCount;
 
-    public long Delivered => _first.Delivered + _last.Delivered;
+    public long DeliveredCount => _first.DeliveredCount + _last.DeliveredCount;
 
     public async Task StopAsync()
     {

@@ -8,29 +8,29 @@ namespace Membership.Bench.Failover;
 /// <param name="System">The system that the table column is named after.</param>
 /// <param name="ConfiguredSystem">That system, configured for the setup that the failure requires.</param>
 /// <param name="Failure">The failure that the table row is named after.</param>
-internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem ConfiguredSystem, Failure Failure)
+internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem ConfiguredSystem, FailureScenario Failure)
 {
     /// <summary>The maximum number of test beds per case. A test bed is replaced after an error, and the case is abandoned at this limit.</summary>
     private const int TestBedsMax = 3;
 
-    private readonly List<RoundResult> _outcomes = [];
-    private readonly List<string> _problems = [];
+    private readonly List<RoundResult> _roundResults = [];
+    private readonly List<string> _measurementErrors = [];
 
     /// <summary>The results of the rounds that were measured successfully.</summary>
-    public IReadOnlyList<RoundResult> Outcomes => _outcomes;
+    public IReadOnlyList<RoundResult> Outcomes => _roundResults;
 
     /// <summary>The errors that prevented rounds from being measured.</summary>
-    public IReadOnlyList<string> Problems => _problems;
+    public IReadOnlyList<string> Problems => _measurementErrors;
 
     /// <summary>The total duration of the case, including system startup and the recovery after each round.</summary>
     public TimeSpan Duration { get; private set; }
 
     /// <summary>Measures all rounds.</summary>
     /// <exception cref="OperationCanceledException">The measurement was canceled. The test bed has been removed.</exception>
-    public async Task MeasureAsync(FailoverOptions options, CancellationToken cancellationToken)
+    public async Task MeasureAsync(FailoverBenchmarkOptions options, CancellationToken cancellationToken)
     {
         var started = Stopwatch.GetTimestamp();
-        while (_outcomes.Count < options.Rounds && _problems.Count < TestBedsMax)
+        while (_roundResults.Count < options.Rounds && _measurementErrors.Count < TestBedsMax)
         {
             cancellationToken.ThrowIfCancellationRequested();
             try
@@ -39,31 +39,31 @@ internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem Confi
             }
             catch (Exception error) when (error is not OperationCanceledException)
             {
-                _problems.Add(error.Message.ReplaceLineEndings(" "));
-                LogProgress($"round {_outcomes.Count + 1}: {_problems[^1]}");
+                _measurementErrors.Add(error.Message.ReplaceLineEndings(" "));
+                LogProgress($"round {_roundResults.Count + 1}: {_measurementErrors[^1]}");
             }
         }
 
         Duration = Stopwatch.GetElapsedTime(started);
     }
 
-    private async Task MeasureInNewTestBedAsync(FailoverOptions options, CancellationToken cancellationToken)
+    private async Task MeasureInNewTestBedAsync(FailoverBenchmarkOptions options, CancellationToken cancellationToken)
     {
-        using var bed = new TestBed(ConfiguredSystem.MachineCount, ConfiguredSystem.AddressCount);
+        using var bed = new FailoverTestBed(ConfiguredSystem.MachineCount, ConfiguredSystem.VirtualIpCount);
         try
         {
-            var round = new RoundRunner(ConfiguredSystem, bed, cancellationToken);
+            var round = new FailoverRoundRunner(ConfiguredSystem, bed, cancellationToken);
             await round.StartAsync();
-            while (_outcomes.Count < options.Rounds)
+            while (_roundResults.Count < options.Rounds)
             {
                 var outcome = await Failure.RunAsync(round);
-                _outcomes.Add(outcome);
-                LogProgress($"{_outcomes.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost");
+                _roundResults.Add(outcome);
+                LogProgress($"{_roundResults.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost");
             }
         }
         finally
         {
-            if (options.LogDirectory is not null) bed.CopyLogs(Path.Combine(options.LogDirectory, $"{System.Name}.{Failure.Name}.{_problems.Count}"));
+            if (options.LogDirectory is not null) bed.CopyLogs(Path.Combine(options.LogDirectory, $"{System.Name}.{Failure.Name}.{_measurementErrors.Count}"));
         }
     }
 

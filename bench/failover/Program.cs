@@ -13,14 +13,14 @@ using Membership.Namespaces;
 
 const int Usage = 64, Missing = 77, Interrupted = 130;
 
-var options = FailoverOptions.Parse(args);
+var options = FailoverBenchmarkOptions.Parse(args);
 if (options is null)
 {
-    Console.Error.WriteLine(FailoverOptions.Usage);
+    Console.Error.WriteLine(FailoverBenchmarkOptions.Usage);
     return Usage;
 }
 
-if (Requirements.Missing("unshare", "nsenter", "setpriv") is { } missing)
+if (NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "setpriv") is { } missing)
 {
     Console.Error.WriteLine($"failover: {missing}");
     return Missing;
@@ -39,8 +39,8 @@ using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interr
 
 // Test beds block thread pool threads while they wait for child processes. Reserve enough threads that one test bed never delays another.
 ThreadPool.SetMinThreads(8 * options.Parallel, 8 * options.Parallel);
-_ = DaemonProgram.Daemon;   // Builds the daemon before any measurement starts.
-Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
+_ = ExecutablesUnderTest.DaemonPath;   // Builds the daemon before any measurement starts.
+Environment.SetEnvironmentVariable("DOTNET_ROOT", ExecutablesUnderTest.DotnetRoot);
 
 if (options.BaselineClone is not null)
 {
@@ -73,7 +73,7 @@ catch (OperationCanceledException)
     return ReportInterruption();
 }
 
-var report = new Report(options, cases, Stopwatch.GetElapsedTime(started));
+var report = new FailoverBenchmarkReport(options, cases, Stopwatch.GetElapsedTime(started));
 if (options.Json) Console.WriteLine(report.FormatJson());
 else
     foreach (var line in report.FormatTable()) Console.WriteLine(line);

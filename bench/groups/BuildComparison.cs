@@ -12,21 +12,21 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
     /// <summary>Runs the comparison and returns the exit code, which is 1 if this build is slower or group members disagreed.</summary>
     public async Task<int> RunAsync(int rounds)
     {
-        Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
+        Environment.SetEnvironmentVariable("DOTNET_ROOT", ExecutablesUnderTest.DotnetRoot);
         Console.WriteLine($"before: {baseline.Version}, now: {current.Version}; {rounds} rounds of {options.Time.TotalSeconds:0} s\n");
-        var comparison = new Comparison(rounds);
+        var comparison = new BuildComparisonTable(rounds);
         var mismatches = 0L;
         for (var round = 0; round < rounds; round++)
         {
             foreach (var series in SeriesOrder.ForRound(round))
             {
-                await using var cluster = new LoopbackCluster(nodes) { Program = (series == Series.Now ? current : baseline).Daemon };
+                await using var cluster = new LoopbackCluster(nodes) { DaemonExecutablePath = (series == ComparisonSeries.Now ? current : baseline).DaemonPath };
                 await cluster.StartAllAsync();
-                var result = await GroupChurn.ForCluster(cluster, nodes, options).RunAsync();
+                var result = await GroupChurnWorkload.ForCluster(cluster, nodes, options).RunAsync();
                 if (result.InconclusiveReason is null) comparison.Add(Joins, round, series, result.Joins / result.Duration.TotalSeconds);
                 else Console.Error.WriteLine($"round {round + 1}, {series}: inconclusive: {result.InconclusiveReason}");
-                foreach (var finding in result.Ledger.Findings) Console.WriteLine($"- round {round + 1}, {series}: {finding}");
-                mismatches += result.Ledger.Mismatches;
+                foreach (var finding in result.Ledger.MismatchDescriptions) Console.WriteLine($"- round {round + 1}, {series}: {finding}");
+                mismatches += result.Ledger.MismatchCount;
             }
         }
 

@@ -14,7 +14,7 @@ const int Nodes = 3;
 const double Mebibyte = 1 << 20;
 const int Usage = 64;
 var options = new ChurnOptions(1000, 200, TimeSpan.FromSeconds(args.Contains("--before") ? 5 : 30), Environment.TickCount & 0xffff);
-var (older, rounds) = ((string?)null, Comparison.DefaultRounds);
+var (older, rounds) = ((string?)null, BuildComparisonTable.DefaultRounds);
 for (var i = 0; i < args.Length; i += 2)
 {
     var isNumber = int.TryParse(i + 1 < args.Length ? args[i + 1] : "", NumberStyles.None, CultureInfo.InvariantCulture, out var number);
@@ -45,7 +45,7 @@ catch (IncompleteBuildException incomplete)
 await using var cluster = new LoopbackCluster(Nodes);
 await cluster.StartAllAsync();
 var before = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
-var result = await GroupChurn.ForCluster(cluster, Nodes, options).RunAsync();
+var result = await GroupChurnWorkload.ForCluster(cluster, Nodes, options).RunAsync();
 var after = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
 
 Console.WriteLine($"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
@@ -54,9 +54,9 @@ Console.WriteLine("| joins/s | leaves/s | messages/s | events/s received | event
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
 var seconds = result.Duration.TotalSeconds;
 Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-    $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | {result.Ledger.Events / seconds:0} | {result.Ledger.DistinctEvents} x {(double)result.Ledger.Events / Math.Max(1, result.Ledger.DistinctEvents):0.0} members | {result.Ledger.Mismatches} | {before:0.0}, {after:0.0} |"));
-foreach (var finding in result.Ledger.Findings) Console.WriteLine($"- {finding}");
+    $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | {result.Ledger.ReceivedEventCount / seconds:0} | {result.Ledger.DistinctEventCount} x {(double)result.Ledger.ReceivedEventCount / Math.Max(1, result.Ledger.DistinctEventCount):0.0} members | {result.Ledger.MismatchCount} | {before:0.0}, {after:0.0} |"));
+foreach (var finding in result.Ledger.MismatchDescriptions) Console.WriteLine($"- {finding}");
 if (result.InconclusiveReason is { } disturbance) Console.WriteLine($"- inconclusive: {disturbance}");
-if (result.Ledger.Mismatches > 0) return 1;
+if (result.Ledger.MismatchCount > 0) return 1;
 if (result.InconclusiveReason is not null) return 2;
 return result.Joins == 0 ? 1 : 0;

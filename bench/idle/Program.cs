@@ -30,7 +30,7 @@ for (var i = 0; i + 1 < args.Length; i += 2)
     }
 }
 
-if (Requirements.Missing() is { } missing)
+if (NamespaceTestRequirements.DescribeMissing() is { } missing)
 {
     Console.Error.WriteLine($"idle: {missing}");
     return 77;
@@ -44,7 +44,7 @@ foreach (var timing in timings)
 {
     foreach (var size in sizes)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(new ClusterPlan { Nodes = size, Links = links, Timing = timing, ExtraConfiguration = hasResources ? Address : "" });
+        await using var cluster = await NamespaceCluster.StartAsync(new NamespaceClusterOptions { NodeCount = size, LinkCount = links, Timing = timing, ExtraConfiguration = hasResources ? Address : "" });
         await Task.Delay(warmUpTime);
         Process[] keepers = hasResources ? [.. cluster.Nodes.Select(FindKeeper)] : [];
         var keeperCpu = SumProcessorTime(keepers);
@@ -90,7 +90,7 @@ static (long Sent, long Received, long Bytes) SumTraffic(NamespaceCluster cluste
     var (sent, received, bytes) = (0L, 0L, 0L);
     foreach (var node in cluster.Nodes)
     {
-        for (var link = 0; link < cluster.Plan.Links; link++)
+        for (var link = 0; link < cluster.Options.LinkCount; link++)
         {
             var counted = cluster.Network.GetTraffic(node.Id, link);
             sent += counted.SentPackets;

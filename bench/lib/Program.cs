@@ -14,7 +14,7 @@ switch (args)
         try
         {
             var copy = BuildExecutables.FromClone(clone);
-            Console.WriteLine($"{copy.Daemon}\n{copy.Cli}");
+            Console.WriteLine($"{copy.DaemonPath}\n{copy.CliPath}");
             return 0;
         }
         catch (IncompleteBuildException incomplete)
@@ -25,10 +25,10 @@ switch (args)
 
     case ["judge", var number] when int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var rounds):
         var names = new JsonSerializerOptions(JsonSerializerDefaults.Web) { Converters = { new JsonStringEnumConverter() } };
-        var comparison = new Comparison(rounds);
+        var comparison = new BuildComparisonTable(rounds);
         while (Console.ReadLine() is { } line)
         {
-            var result = JsonSerializer.Deserialize<Result>(line, names) ?? throw new JsonException("a result is null");
+            var result = JsonSerializer.Deserialize<MeasurementInputLine>(line, names) ?? throw new JsonException("a result is null");
             comparison.Add(new BenchmarkMetric(result.Row, result.IsMoreBetter, result.Least), result.Round, result.Series, result.Value);
         }
 
@@ -40,4 +40,4 @@ switch (args)
 }
 
 /// <summary>One line of the JSON input. Rounds are numbered from 0, and Least is the metric's noise floor.</summary>
-internal sealed record Result(string Row, bool IsMoreBetter, double Least, int Round, Series Series, double Value);
+internal sealed record MeasurementInputLine(string Row, bool IsMoreBetter, double Least, int Round, ComparisonSeries Series, double Value);

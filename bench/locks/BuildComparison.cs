@@ -14,7 +14,7 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
 {
     private const int Nodes = 3;
     private const int WarmUpSeconds = 2;
-    private const double RateFloor = 0.1, MicrosecondsFloor = 1;
+    private const double RateNoiseFloor = 0.1, LatencyNoiseFloorUs = 1;
 
     /// <summary>How long <c>mbr lock bench</c> may run beyond its measurement time. A busy host starts processes slowly.</summary>
     private static readonly TimeSpan ExitGracePeriod = TimeSpan.FromMinutes(1);
@@ -30,7 +30,7 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
     public async Task<int> RunAsync()
     {
         Console.WriteLine($"before: {baseline.Version}, now: {current.Version}; {rounds} rounds of {seconds} s for each case\n");
-        var comparison = new Comparison(rounds);
+        var comparison = new BuildComparisonTable(rounds);
         for (var round = 0; round < rounds; round++)
         {
             foreach (var series in SeriesOrder.ForRound(round)) await MeasureAsync(comparison, round, series);
@@ -40,10 +40,10 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
         return comparison.Write(Console.Out);
     }
 
-    private async Task MeasureAsync(Comparison comparison, int round, Series series)
+    private async Task MeasureAsync(BuildComparisonTable comparison, int round, ComparisonSeries series)
     {
-        var build = series == Series.Now ? current : baseline;
-        await using var cluster = new LoopbackCluster(Nodes) { Program = build.Daemon };
+        var build = series == ComparisonSeries.Now ? current : baseline;
+        await using var cluster = new LoopbackCluster(Nodes) { DaemonExecutablePath = build.DaemonPath };
         await cluster.StartAllAsync();
         // Warm up with both client counts. A single client takes different code paths in the daemon, and without a warm-up the first case would measure JIT compilation.
         RunLockBench(build, cluster, WarmUpSeconds, ["--clients", "32"]);
@@ -52,17 +52,17 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
         {
             var (pairs, median) = RunLockBench(build, cluster, seconds, arguments);
             if (pairs == 0) continue;   // No lock was acquired, so there is no median.
-            comparison.Add(new BenchmarkMetric($"{name}: pairs/s", IsHigherBetter: true, RateFloor), round, series, pairs);
-            comparison.Add(new BenchmarkMetric($"{name}: p50 µs", IsHigherBetter: false, MicrosecondsFloor), round, series, median);
+            comparison.Add(new BenchmarkMetric($"{name}: pairs/s", IsHigherBetter: true, RateNoiseFloor), round, series, pairs);
+            comparison.Add(new BenchmarkMetric($"{name}: p50 µs", IsHigherBetter: false, LatencyNoiseFloorUs), round, series, median);
         }
     }
 
     private static (double Pairs, double Median) RunLockBench(BuildExecutables build, LoopbackCluster cluster, int seconds, string[] arguments)
     {
-        var sockets = string.Join(',', Enumerable.Range(1, Nodes).Select(cluster.Socket));
+        var sockets = string.Join(',', Enumerable.Range(1, Nodes).Select(cluster.GetSocketPath));
         var time = seconds.ToString(CultureInfo.InvariantCulture) + "s";
-        var (code, output, error) = Command.Execute(build.Cli, TimeSpan.FromSeconds(seconds) + ExitGracePeriod, ["lock", "bench", "--json", "--at", sockets, "--seconds", time, .. arguments]);
-        if (code != 0) throw new CommandFailedException($"{build.Cli} lock bench: exit {code}: {error.Trim()}");
+        var (code, output, error) = ExternalCommand.Execute(build.CliPath, TimeSpan.FromSeconds(seconds) + ExitGracePeriod, ["lock", "bench", "--json", "--at", sockets, "--seconds", time, .. arguments]);
+        if (code != 0) throw new CommandFailedException($"{build.CliPath} lock bench: exit {code}: {error.Trim()}");
         using var result = JsonDocument.Parse(output);
         return (result.RootElement.GetProperty("pairs_per_second").GetDouble(), result.RootElement.GetProperty("p50_us").GetDouble());
     }

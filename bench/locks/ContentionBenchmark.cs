@@ -12,7 +12,7 @@ internal static class ContentionBenchmark
     private const int Nodes = 3;
     private const int ContenderCount = 5;
     private const int ClientHost = 201, ArpProberHost = 202;   // These hosts are not cluster nodes.
-    private const string Address = "10.98.0.100";
+    private const string VirtualIp = "10.98.0.100";
 
     private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan StableOwnerTime = TimeSpan.FromSeconds(1);
@@ -21,18 +21,18 @@ internal static class ContentionBenchmark
     /// <summary>Runs the benchmark and returns the exit code, which is 0 if nothing was disturbed and every contender acquired its locks at least once.</summary>
     public static async Task<int> RunAsync(TimeSpan time)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(new ClusterPlan { Nodes = Nodes, ExternalHosts = 2, ExtraConfiguration = $"resources:\n  - {{ name: address, type: ip, address: {Address}/24 }}\n" });
-        using var pings = new VirtualIpMonitor(cluster.Network, ClientHost, ArpProberHost, [IPAddress.Parse(Address)], PingInterval);
-        await Eventually.HoldsAsync($"one owner of {Address}", OwnerTimeout, () => pings.GetResultsSince(Stopwatch.GetTimestamp() - Clock.ToStopwatchTicks(StableOwnerTime)).FindSoleOwner() is not null, cluster.Logs);
+        await using var cluster = await NamespaceCluster.StartAsync(new NamespaceClusterOptions { NodeCount = Nodes, ExternalHostCount = 2, ExtraConfiguration = $"resources:\n  - {{ name: address, type: ip, address: {VirtualIp}/24 }}\n" });
+        using var pings = new VirtualIpMonitor(cluster.Network, ClientHost, ArpProberHost, [IPAddress.Parse(VirtualIp)], PingInterval);
+        await Eventually.HoldsAsync($"one owner of {VirtualIp}", OwnerTimeout, () => pings.GetResultsSince(Stopwatch.GetTimestamp() - StopwatchTicks.FromTimeSpan(StableOwnerTime)).FindSoleOwner() is not null, cluster.FormatAllLogs);
         await using var other = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Node(2).SocketPath });
         await using var held = await other.Locks.AcquireAsync("unrelated lock");
-        List<Contender> contenders = [.. Enumerable.Range(0, ContenderCount).Select(number => new Contender(cluster.Node((number % Nodes) + 1).SocketPath))];
+        List<LockContenderProcess> contenders = [.. Enumerable.Range(0, ContenderCount).Select(number => new LockContenderProcess(cluster.Node((number % Nodes) + 1).SocketPath))];
         try
         {
             foreach (var contender in contenders) await contender.WaitUntilReadyAsync();
-            var views = await cluster.RecordViewsAsync([.. cluster.Nodes]);
+            var views = await cluster.StartRecordingViewsAsync([.. cluster.Nodes]);
             var began = Stopwatch.GetTimestamp();
-            foreach (var contender in contenders) contender.Begin();
+            foreach (var contender in contenders) contender.StartAcquiring();
             await Task.Delay(time);
 
             var lostPings = pings.GetResultsSince(began).CountLostPings();
@@ -51,7 +51,7 @@ internal static class ContentionBenchmark
     {
         var failures = results.Where(end => end.Trouble.Length > 0).ToList();
         var lostLocks = (isUnrelatedLockLost ? 1 : 0) + failures.Count;
-        Console.WriteLine($"{ContenderCount} clients contended for the same {Contender.LockCount} locks (in one atomic request) for {time.TotalSeconds:0} s, and acquired them {string.Join(", ", results.Select(end => end.Times))} times.\n");
+        Console.WriteLine($"{ContenderCount} clients contended for the same {LockContenderProcess.LockCount} locks (in one atomic request) for {time.TotalSeconds:0} s, and acquired them {string.Join(", ", results.Select(end => end.Times))} times.\n");
         Console.WriteLine($"| view changes | lost locks | lost pings (one sent every {PingInterval.TotalMilliseconds:0} ms) |");
         Console.WriteLine("| --- | --- | --- |");
         Console.WriteLine($"| {viewChanges} | {lostLocks} | {lostPings} |");

@@ -12,20 +12,20 @@ internal sealed class EtcdCluster : IDisposable
 
     public EtcdCluster(int members)
     {
-        var all = string.Join(',', Enumerable.Range(1, members).Select(member => $"e{member}={PeerAddress(member)}"));
+        var all = string.Join(',', Enumerable.Range(1, members).Select(member => $"e{member}={GetPeerUrl(member)}"));
         foreach (var member in Enumerable.Range(1, members))
         {
             string[] arguments =
             [
                 "--name", $"e{member}", "--data-dir", Path.Combine(_folder, $"e{member}"), "--log-level", "error",
-                "--listen-client-urls", Address(member), "--advertise-client-urls", Address(member),
-                "--listen-peer-urls", PeerAddress(member), "--initial-advertise-peer-urls", PeerAddress(member), "--initial-cluster", all,
+                "--listen-client-urls", GetClientUrl(member), "--advertise-client-urls", GetClientUrl(member),
+                "--listen-peer-urls", GetPeerUrl(member), "--initial-advertise-peer-urls", GetPeerUrl(member), "--initial-cluster", all,
             ];
             _members.Add(Process.Start(new ProcessStartInfo("etcd", arguments) { RedirectStandardError = true })!);   // Null only with UseShellExecute.
         }
     }
 
-    public static string Address(int member) => $"http://127.0.0.1:{PortMin + member}";
+    public static string GetClientUrl(int member) => $"http://127.0.0.1:{PortMin + member}";
 
     public void Dispose()
     {
@@ -39,5 +39,5 @@ internal sealed class EtcdCluster : IDisposable
         if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);
     }
 
-    private static string PeerAddress(int member) => $"http://127.0.0.1:{PortMin + 100 + member}";
+    private static string GetPeerUrl(int member) => $"http://127.0.0.1:{PortMin + 100 + member}";
 }

@@ -13,7 +13,7 @@ internal sealed class HeldLocksBenchmark(LoopbackCluster cluster, int nodes, int
 
     public async Task RunAsync()
     {
-        await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(1), KeepsLocks = false });
+        await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(1), KeepsLocks = false });
         await using (await client.Locks.AcquireAsync("first")) { }
         var before = GetResidentBytes();
         var began = Stopwatch.GetTimestamp();
@@ -26,7 +26,7 @@ internal sealed class HeldLocksBenchmark(LoopbackCluster cluster, int nodes, int
         cluster.Start(nodes);
         await cluster.WaitForQuorateViewAsync();
         began = Stopwatch.GetTimestamp();
-        await using var joining = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(nodes) });
+        await using var joining = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(nodes) });
         var last = $"lock/{locks - 1:0000000}";
         var concurrentAcquire = MeasureConcurrentAcquireAsync();
         await Eventually.HoldsAsync("the joining node lists the last lock", TransferTimeout, async () => (await joining.Locks.ListAsync(last)).Locks.Count > 0);
@@ -36,7 +36,7 @@ internal sealed class HeldLocksBenchmark(LoopbackCluster cluster, int nodes, int
 
     private async Task<TimeSpan> MeasureConcurrentAcquireAsync()
     {
-        await using var other = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(2) });
+        await using var other = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(2) });
         var began = Stopwatch.GetTimestamp();
         await using (await other.Locks.AcquireAsync("another")) return Stopwatch.GetElapsedTime(began);
     }

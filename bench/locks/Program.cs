@@ -16,27 +16,27 @@ const int Nodes = 3;
 const int Usage = 64, SystemNotInstalled = 69, Missing = 77;
 switch (args)
 {
-    case [HandoverBenchmark.HolderFlag, var socket, var isCached]:
-        await HandoverBenchmark.HoldAsync(socket, bool.Parse(isCached));
+    case [LockHandoverBenchmark.HolderFlag, var socket, var isCached]:
+        await LockHandoverBenchmark.RunLockHolderAsync(socket, bool.Parse(isCached));
         return 0;
-    case [Contender.CommandFlag, var socket]:
-        await Contender.RunAsync(socket);
+    case [LockContenderProcess.CommandFlag, var socket]:
+        await LockContenderProcess.RunAsync(socket);
         return 0;
 }
 
-if (LocksOptions.Parse(args) is not { } options)
+if (LockBenchmarkOptions.Parse(args) is not { } options)
 {
-    Console.Error.WriteLine(LocksOptions.Usage);
+    Console.Error.WriteLine(LockBenchmarkOptions.Usage);
     return Usage;
 }
 
-Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
+Environment.SetEnvironmentVariable("DOTNET_ROOT", ExecutablesUnderTest.DotnetRoot);
 switch (options.Mode)
 {
-    case LocksMode.CompareBuilds:
+    case LockBenchmarkMode.CompareBuilds:
         try
         {
-            return await new BuildComparison(BuildExecutables.FromClone(options.BaselineClone), BuildExecutables.Current, options.Rounds ?? Comparison.DefaultRounds, options.Seconds ?? 3).RunAsync();
+            return await new BuildComparison(BuildExecutables.FromClone(options.BaselineClone), BuildExecutables.Current, options.Rounds ?? BuildComparisonTable.DefaultRounds, options.Seconds ?? 3).RunAsync();
         }
         catch (IncompleteBuildException incomplete)
         {
@@ -44,12 +44,12 @@ switch (options.Mode)
             return Usage;
         }
 
-    case LocksMode.Contention when Requirements.Missing() is { } missing:
+    case LockBenchmarkMode.Contention when NamespaceTestRequirements.DescribeMissing() is { } missing:
         Console.Error.WriteLine(missing);
         return Missing;
-    case LocksMode.Contention:
+    case LockBenchmarkMode.Contention:
         return await ContentionBenchmark.RunAsync(TimeSpan.FromSeconds(options.Seconds ?? 60));
-    case LocksMode.CompareSystems when ThroughputBenchmark.MissingSystemError is { } absent:
+    case LockBenchmarkMode.CompareSystems when LockThroughputBenchmark.MissingSystemError is { } absent:
         Console.Error.WriteLine(absent);
         return SystemNotInstalled;
 }
@@ -57,7 +57,7 @@ switch (options.Mode)
 await using var cluster = new LoopbackCluster(Nodes);
 await cluster.StartAllAsync();
 var rounds = options.Rounds ?? 3;
-if (options.Mode == LocksMode.Handover) await new HandoverBenchmark(cluster, rounds).RunAsync();
-else if (options.Mode == LocksMode.Held) await new HeldLocksBenchmark(cluster, Nodes, options.HeldLockCount).RunAsync();
-else await new ThroughputBenchmark(cluster, Nodes, rounds, TimeSpan.FromSeconds(options.Seconds ?? 5)).RunAsync();
+if (options.Mode == LockBenchmarkMode.Handover) await new LockHandoverBenchmark(cluster, rounds).RunAsync();
+else if (options.Mode == LockBenchmarkMode.Held) await new HeldLocksBenchmark(cluster, Nodes, options.HeldLockCount).RunAsync();
+else await new LockThroughputBenchmark(cluster, Nodes, rounds, TimeSpan.FromSeconds(options.Seconds ?? 5)).RunAsync();
 return 0;

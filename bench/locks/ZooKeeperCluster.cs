@@ -25,7 +25,7 @@ internal sealed class ZooKeeperCluster : IDisposable
             var folder = Directory.CreateDirectory(Path.Combine(_folder, $"z{server}")).FullName;
             var settings = Path.Combine(folder, "zoo.cfg");
             File.WriteAllText(Path.Combine(folder, "myid"), $"{server}");
-            File.WriteAllLines(settings, ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "admin.enableServer=false", $"dataDir={folder}", "clientPortAddress=127.0.0.1", $"clientPort={Port(server)}", .. all]);
+            File.WriteAllLines(settings, ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "admin.enableServer=false", $"dataDir={folder}", "clientPortAddress=127.0.0.1", $"clientPort={GetClientPort(server)}", .. all]);
             string[] arguments = ["-Xmx512m", "-Dzookeeper.jmx.log4j.disable=true", "-cp", ServerJar, "org.apache.zookeeper.server.quorum.QuorumPeerMain", settings];
             var started = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = folder })!;   // Null only with UseShellExecute.
             started.BeginOutputReadLine();
@@ -34,16 +34,16 @@ internal sealed class ZooKeeperCluster : IDisposable
         }
     }
 
-    public static bool IsInstalled => File.Exists(ServerJar) && Command.Find("java") is not null;
+    public static bool IsInstalled => File.Exists(ServerJar) && ExternalCommand.FindExecutable("java") is not null;
 
-    public static int Port(int server) => PortMin + server;
+    public static int GetClientPort(int server) => PortMin + server;
 
     /// <summary>Waits until every server responds. The servers reject all clients until they have elected a leader.</summary>
     public async Task WaitUntilReadyAsync()
     {
         for (var server = 1; server <= _servers.Count; server++)
         {
-            var port = Port(server);
+            var port = GetClientPort(server);
             await Eventually.HoldsAsync($"ZooKeeper responds on port {port}", StartupTimeout, () => IsRespondingAsync(port));
         }
     }

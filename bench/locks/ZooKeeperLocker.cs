@@ -6,12 +6,12 @@ namespace Membership.Bench.Locks;
 internal sealed class ZooKeeperLocker(int port) : ILocker
 {
     private readonly ZooKeeperSession _session = new();
-    private readonly HashSet<string> _names = [];
+    private readonly HashSet<string> _knownLockNames = [];
 
     public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {
-        if (_names.Count == 0) await _session.OpenAsync(port, cancellationToken);
-        if (_names.Add(name)) await _session.CreateAsync($"/{name}", ZooKeeperSession.Persistent, cancellationToken);
+        if (_knownLockNames.Count == 0) await _session.OpenAsync(port, cancellationToken);
+        if (_knownLockNames.Add(name)) await _session.CreateAsync($"/{name}", ZooKeeperSession.Persistent, cancellationToken);
         var began = Stopwatch.GetTimestamp();
         var ownPath = await _session.CreateAsync($"/{name}/", ZooKeeperSession.EphemeralSequential, cancellationToken);
         while (await FindPredecessorAsync(name, ownPath, cancellationToken) is { } predecessor)

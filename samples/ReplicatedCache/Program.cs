@@ -12,7 +12,7 @@ try
     await foreach (var update in group.ReadAllAsync(stop.Token))
     {
         var snapshot = replica.Apply(update);
-        Console.WriteLine(replica.IsComplete ? $"state {replica}" : "waiting for the state");
+        Console.WriteLine(replica.HasFullState ? $"state {replica}" : "waiting for the state");
         if (snapshot is not null) await SendAsync(snapshot);
     }
 }

@@ -11,13 +11,13 @@ internal sealed record Operation(string? Key, string? Value, SortedDictionary<st
 /// <summary>One member's copy of the state. Performs no I/O: it takes group updates and returns the messages to send.</summary>
 internal sealed class Replica
 {
-    private readonly Dictionary<Member, int> _waiting = [];   // Members without the state, and the membership changes since each joined.
-    private readonly List<Operation> _buffered = [];              // Changes since the last membership change, buffered until the snapshot arrives.
+    private readonly Dictionary<Member, int> _membersAwaitingState = [];   // Members without the state, and the membership changes since each joined.
+    private readonly List<Operation> _bufferedChanges = [];              // Changes since the last membership change, buffered until the snapshot arrives.
     private SortedDictionary<string, string> _state = [];
     private List<Member> _possibleDonors = [];                        // Members that may have the state that this member is waiting for.
     private Member _self;
 
-    public bool IsComplete => !_waiting.ContainsKey(_self);
+    public bool HasFullState => !_membersAwaitingState.ContainsKey(_self);
 
     /// <summary>Applies a group update. Returns a snapshot if this member must send one to waiting members.</summary>
     public Operation? Apply(GroupUpdate update)
@@ -26,8 +26,8 @@ internal sealed class Replica
         if (update is not GroupUpdate.Message message) return null;
         var operation = JsonSerializer.Deserialize<Operation>(message.Payload.Span) ?? throw new JsonException("empty message");
         if (operation.State is not null) ApplySnapshot(operation);
-        else if (IsComplete) ApplyChange(operation);
-        else _buffered.Add(operation);
+        else if (HasFullState) ApplyChange(operation);
+        else _bufferedChanges.Add(operation);
         return null;
     }
 
@@ -41,40 +41,40 @@ internal sealed class Replica
         if (needsSnapshot)
         {
             _possibleDonors = [.. changed.Members.Where(member => changed.IsOwnJoin != changed.Joined.Contains(member))];
-            _waiting.Clear();
-            foreach (var member in changed.Members.Except(_possibleDonors)) _waiting[member] = 0;
+            _membersAwaitingState.Clear();
+            foreach (var member in changed.Members.Except(_possibleDonors)) _membersAwaitingState[member] = 0;
         }
         else
         {
-            foreach (var member in changed.Joined) _waiting[member] = 0;
+            foreach (var member in changed.Joined) _membersAwaitingState[member] = 0;
         }
-        foreach (var member in changed.Left) _waiting.Remove(member);
+        foreach (var member in changed.Left) _membersAwaitingState.Remove(member);
         _possibleDonors.RemoveAll(changed.Left.Contains);
 
         // If no possible donor is left, the first waiting member continues with the state it has.
-        if (!IsComplete && _possibleDonors.Count == 0 && changed.Members[0] == _self) Complete();
-        _buffered.Clear();   // The snapshot will be taken at this membership change or a later one.
-        foreach (var member in _waiting.Keys.ToList()) _waiting[member]++;
+        if (!HasFullState && _possibleDonors.Count == 0 && changed.Members[0] == _self) FinishStateTransfer();
+        _bufferedChanges.Clear();   // The snapshot will be taken at this membership change or a later one.
+        foreach (var member in _membersAwaitingState.Keys.ToList()) _membersAwaitingState[member]++;
 
-        bool isDonor = IsComplete && _waiting.Count > 0 && changed.Members.First(member => !_waiting.ContainsKey(member)) == _self;
-        return isDonor ? new Operation(null, null, _state, _waiting.ToDictionary(entry => entry.Key.ToString(), entry => entry.Value)) : null;
+        bool isDonor = HasFullState && _membersAwaitingState.Count > 0 && changed.Members.First(member => !_membersAwaitingState.ContainsKey(member)) == _self;
+        return isDonor ? new Operation(null, null, _state, _membersAwaitingState.ToDictionary(entry => entry.Key.ToString(), entry => entry.Value)) : null;
     }
 
     private void ApplySnapshot(Operation snapshot)
     {
-        var recipients = _waiting.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value).Select(entry => entry.Key).ToList();
+        var recipients = _membersAwaitingState.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value).Select(entry => entry.Key).ToList();
         if (recipients.Contains(_self))
         {
             _state = snapshot.State!;   // The caller checked for null.
-            Complete();
+            FinishStateTransfer();
         }
-        foreach (var member in recipients) _waiting.Remove(member);
+        foreach (var member in recipients) _membersAwaitingState.Remove(member);
     }
 
-    private void Complete()
+    private void FinishStateTransfer()
     {
-        foreach (var operation in _buffered) ApplyChange(operation);
-        _waiting.Remove(_self);
+        foreach (var operation in _bufferedChanges) ApplyChange(operation);
+        _membersAwaitingState.Remove(_self);
     }
 
     private void ApplyChange(Operation operation)

@@ -40,60 +40,60 @@ internal static class Mbr
         catch (CliException error)
         {
             ErrorWriter.Write(host.Error, error, json);
-            if (error.InnerException is { } inner && host.Environment("MBR_DEBUG") is { Length: > 0 })
+            if (error.InnerException is { } inner && host.GetEnvironmentVariable("MBR_DEBUG") is { Length: > 0 })
                 await host.Error.WriteLineAsync(inner.ToString());
             return error.Entry.ExitCode;
         }
     }
 
     /// <summary>Builds the complete command tree. Without a subcommand, <c>mbr</c> runs <c>status</c>.</summary>
-    public static RootCommand Build(CliHost host)
+    public static RootCommand BuildCommandTree(CliHost host)
     {
         var root = new RootCommand("Manage a high-availability cluster: membership, quorum, distributed locks, failover and fencing.");
         StatusCommand.AddTo(root, host);
         root.Subcommands.Add(StatusCommand.Create(host));
-        root.Subcommands.Add(CreateGroup("problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.List(host), ProblemCommands.Hide(host), ProblemCommands.Show(host)));
-        root.Subcommands.Add(CreateGroup("node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.Add(host), NodeChangeCommands.Remove(host), NodeStopCommand.Create(host),
-            NodeResourceCommands.Standby(host), NodeResourceCommands.Online(host), NodeResourceCommands.ConfirmDown(host)));
-        root.Subcommands.Add(CreateGroup("resource", "List and manage resources: services and virtual IPs that run on exactly one node.", ResourceCommands.List(host), ResourceCommands.Show(host), ResourceCommands.Move(host),
-            ResourceCommands.Start(host), ResourceCommands.Stop(host), ResourceCommands.Hold(host), ResourceCommands.Release(host), ResourceCommands.Clear(host)));
-        root.Subcommands.Add(WhyCommand.Create(host));
+        root.Subcommands.Add(CreateCommandGroup("problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.CreateListCommand(host), ProblemCommands.CreateHideCommand(host), ProblemCommands.CreateShowCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host), NodeChangeCommands.CreateRemoveCommand(host), NodeStopCommand.Create(host),
+            NodeResourceCommands.CreateStandbyCommand(host), NodeResourceCommands.CreateOnlineCommand(host), NodeResourceCommands.CreateConfirmDownCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("resource", "List and manage resources: services and virtual IPs that run on exactly one node.", ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
+            ResourceCommands.CreateStartCommand(host), ResourceCommands.CreateStopCommand(host), ResourceCommands.CreateHoldCommand(host), ResourceCommands.CreateReleaseCommand(host), ResourceCommands.CreateClearCommand(host)));
+        root.Subcommands.Add(ExplainPlacementCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
         root.Subcommands.Add(HistoryCommand.Create(host));
-        root.Subcommands.Add(DecisionCommands.CreateRecord(host));
-        root.Subcommands.Add(DecisionCommands.CreateReplay(host));
+        root.Subcommands.Add(RecordReplayCommands.CreateRecordCommand(host));
+        root.Subcommands.Add(RecordReplayCommands.CreateReplayCommand(host));
         root.Subcommands.Add(PageCommand.Create(host));
-        root.Subcommands.Add(CreateGroup("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
-            FenceCommands.List(host), FenceCommands.Test(host), FenceCommands.Off(host), FenceCommands.On(host), FenceCommands.History(host)));
-        root.Subcommands.Add(CreateGroup(
+        root.Subcommands.Add(CreateCommandGroup("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
+            FenceCommands.CreateListCommand(host), FenceCommands.CreateTestCommand(host), FenceCommands.CreatePowerOffCommand(host), FenceCommands.CreatePowerOnCommand(host), FenceCommands.CreateHistoryCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
             "lock", "Acquire, inspect and release cluster-wide locks.",
-            LockRunCommand.Create(host), LockViewCommands.CreateListCommand(host), LockViewCommands.CreateShowCommand(host), LockViewCommands.CreateWaitsCommand(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
-        root.Subcommands.Add(CreateGroup("link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
-        root.Subcommands.Add(CreateGroup("quorum", "Show the quorum state and change votes.", QuorumCommands.Status(host), QuorumCommands.Watch(host),
-            QuorumCommands.SetExpected(host), QuorumCommands.SetVotes(host), QuorumCommands.CancelWaitForAll(host)));
-        root.Subcommands.Add(CreateGroup("group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.CreateListCommand(host), GroupCommands.CreateMembersCommand(host), GroupCommands.CreateWatchCommand(host), GroupCommands.CreateSendCommand(host)));
-        root.Subcommands.Add(CreateGroup("view", "Show the history of membership views.", ViewListCommand.Create(host)));
+            LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host), LockInspectionCommands.CreateWaitGraphCommand(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup("link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup("quorum", "Show the quorum state and change votes.", QuorumCommands.CreateStatusCommand(host), QuorumCommands.CreateWatchCommand(host),
+            QuorumCommands.CreateSetExpectedCommand(host), QuorumCommands.CreateSetVotesCommand(host), QuorumCommands.CreateCancelWaitForAllCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.CreateListCommand(host), GroupCommands.CreateMembersCommand(host), GroupCommands.CreateWatchCommand(host), GroupCommands.CreateSendCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("view", "Show the history of membership views.", ViewListCommand.Create(host)));
         root.Subcommands.Add(WatchCommand.Create(host));
-        root.Subcommands.Add(CreateGroup("ring", "Send and read totally ordered messages directly on the ring.", RingCommands.CreateTailCommand(host), RingCommands.CreateSendCommand(host)));
-        root.Subcommands.Add(CreateGroup("bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.CreateRingCommand(host), BenchCommand.CreateCpgCommand(host)));
-        root.Subcommands.Add(CreateGroup("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
-        root.Subcommands.Add(CreateGroup("config", "Create, import, check, compare and reload the configuration.", ConfigCommands.Check(host), ConfigCommands.Show(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
+        root.Subcommands.Add(CreateCommandGroup("ring", "Send and read totally ordered messages directly on the ring.", RingCommands.CreateTailCommand(host), RingCommands.CreateSendCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.CreateRingCommand(host), BenchCommand.CreateCpgCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup("config", "Create, import, check, compare and reload the configuration.", ConfigCommands.CreateCheckCommand(host), ConfigCommands.CreateShowCommand(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
             ConfigInitCommand.Create(host), ConfigImportCommand.Create(host)));
-        root.Subcommands.Add(CreateGroup("check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.Problems(host), CheckCommands.Quorum(host), CheckCommands.Links(host), CheckCommands.Resources(host)));
+        root.Subcommands.Add(CreateCommandGroup("check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.CreateProblemsCommand(host), CheckCommands.CreateQuorumCommand(host), CheckCommands.CreateLinksCommand(host), CheckCommands.CreateResourcesCommand(host)));
         root.Subcommands.Add(DoctorCommand.Create(host));
-        root.Subcommands.Add(CreateGroup("auth", "Show your identity, role and permissions on the daemon.", AuthCommands.WhoAmI(host), AuthCommands.CanI(host)));
-        root.Subcommands.Add(CreateGroup("ca", "Manage TLS certificates for remote access to daemons.", CaCommands.Init(host), CaCommands.Issue(host), CaCommands.List(host)));
+        root.Subcommands.Add(CreateCommandGroup("auth", "Show your identity, role and permissions on the daemon.", AuthCommands.CreateWhoAmICommand(host), AuthCommands.CreateCanICommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("ca", "Manage TLS certificates for remote access to daemons.", CaCommands.CreateInitCommand(host), CaCommands.CreateIssueCommand(host), CaCommands.CreateListCommand(host)));
         root.Subcommands.Add(DemoCommand.Create(host));
         root.Subcommands.Add(DemoService.Create(host));
         root.Subcommands.Add(ExplainCommand.Create(host));
-        root.Subcommands.Add(CompletionCommand.Create(host, Build));
-        root.Subcommands.Add(ManCommand.Create(host, Build));
+        root.Subcommands.Add(CompletionCommand.Create(host, BuildCommandTree));
+        root.Subcommands.Add(ManCommand.Create(host, BuildCommandTree));
         root.Subcommands.Add(VersionCommand.Create(host));
         return root;
     }
 
     /// <summary>Creates a command that has no action and only groups subcommands.</summary>
-    public static Command CreateGroup(string name, string description, params ReadOnlySpan<Command> subcommands)
+    public static Command CreateCommandGroup(string name, string description, params ReadOnlySpan<Command> subcommands)
     {
         var commandGroup = new Command(name, description);
         foreach (var subcommand in subcommands)
@@ -106,7 +106,7 @@ internal static class Mbr
     {
         // Accept "mbr help quorum" as an alias for "mbr quorum --help", as most tools do.
         var effectiveArguments = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
-        var parse = Build(host).Parse(effectiveArguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var parse = BuildCommandTree(host).Parse(effectiveArguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parse.Action is not HelpAction && UsageErrors.Describe(parse) is { } problem)
             throw new CliException(ErrorCatalogue.InvalidCommandLine,
                 ("problem", problem), ("help", $"{UsageErrors.GetCommandPath(parse.CommandResult)} --help"));

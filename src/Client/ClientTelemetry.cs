@@ -27,7 +27,7 @@ public static class ClientTelemetry
         "membership.client.connected", "{connection}", "Group sessions that are currently open.");
     private static readonly Counter<long> Interruptions = Meter.CreateCounter<long>(
         "membership.client.disconnects", "{disconnect}", "Group sessions that were lost, by reason.");
-    private static readonly UpDownCounter<long> Queue = Meter.CreateUpDownCounter<long>(
+    private static readonly UpDownCounter<long> QueuedBytes = Meter.CreateUpDownCounter<long>(
         "membership.client.queue", "By", "Size of the group updates that were received but not yet read.");
     private static readonly Counter<long> SentMessages = Meter.CreateCounter<long>(
         "membership.message.sent", "{message}", "Sent group messages confirmed by a receipt, by delivery level.");
@@ -40,10 +40,10 @@ public static class ClientTelemetry
     private static readonly Counter<long> BackgroundFailures = Meter.CreateCounter<long>(
         "membership.client.background.failures", "{exception}", "Exceptions that no caller could receive, by type.");
 
-    private static readonly KeyValuePair<string, object?> Agreed = new("delivery", "agreed");
-    private static readonly KeyValuePair<string, object?> Safe = new("delivery", "safe");
+    private static readonly KeyValuePair<string, object?> AgreedTag = new("delivery", "agreed");
+    private static readonly KeyValuePair<string, object?> SafeTag = new("delivery", "safe");
 
-    internal static long Now => DeliveryDuration.Enabled ? Stopwatch.GetTimestamp() : 0;
+    internal static long TimestampIfEnabled => DeliveryDuration.Enabled ? Stopwatch.GetTimestamp() : 0;
 
     internal static void RecordSessionOpened() => Connections.Add(1);
 
@@ -53,7 +53,7 @@ public static class ClientTelemetry
         Interruptions.Add(1, new KeyValuePair<string, object?>("reason", FormatReasonLabel(reason)));
     }
 
-    internal static void RecordQueuedBytes(long bytes) => Queue.Add(bytes);
+    internal static void RecordQueuedBytes(long bytes) => QueuedBytes.Add(bytes);
 
     internal static void RecordDelivered(DeliveryLevel level, int messages) => DeliveredMessages.Add(messages, GetDeliveryTag(level));
 
@@ -75,7 +75,7 @@ public static class ClientTelemetry
     }
 
     /// <summary>Runs an operation in a tracing span and records its duration and outcome.</summary>
-    internal static async Task<T> ObserveAsync<T>(string operation, Func<Task<T>> run, string? group = null)
+    internal static async Task<T> TraceOperationAsync<T>(string operation, Func<Task<T>> run, string? group = null)
     {
         using var activity = Activities.StartActivity($"membership {operation.ToLowerInvariant()}", ActivityKind.Client);
         if (group is not null) activity?.SetTag("membership.group", group);
@@ -98,7 +98,7 @@ public static class ClientTelemetry
         }
     }
 
-    private static KeyValuePair<string, object?> GetDeliveryTag(DeliveryLevel level) => level is DeliveryLevel.Safe ? Safe : Agreed;
+    private static KeyValuePair<string, object?> GetDeliveryTag(DeliveryLevel level) => level is DeliveryLevel.Safe ? SafeTag : AgreedTag;
 
     private static string FormatReasonLabel(MembershipReason reason) => reason switch
     {

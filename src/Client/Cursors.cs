@@ -40,7 +40,7 @@ internal sealed class RingCursor(SubscribeOptions options)
     public string IncarnationId { get; private set; } = options.Boot;
 
     /// <summary>Creates the request for a new stream and clears the cached fields, which a new stream sends again.</summary>
-    public SubscribeRequest NextRequest()
+    public SubscribeRequest CreateResumeRequest()
     {
         _ringId = "";
         _senderIncarnations.Clear();
@@ -54,7 +54,7 @@ internal sealed class RingCursor(SubscribeOptions options)
     }
 
     /// <summary>Returns the new events with omitted fields filled in. Throws if there is a gap before them.</summary>
-    public IReadOnlyList<RingEvent> Accept(SubscribeResponse response)
+    public IReadOnlyList<RingEvent> ExtractNewEvents(SubscribeResponse response)
     {
         CheckIncarnation(response);
         var accepted = new List<RingEvent>(response.Events.Count);
@@ -63,7 +63,7 @@ internal sealed class RingCursor(SubscribeOptions options)
             FillOmittedFields(ringEvent);
             if (ringEvent.EventCase is RingEvent.EventOneofCase.Cut)
             {
-                if (accepted.Count > 0) _pendingCut = ringEvent.Cut;
+                if (accepted.Count > 0) _pendingDisconnect = ringEvent.Cut;
                 else throw CreateDisconnectException(ringEvent.Cut);
                 break;
             }
@@ -78,10 +78,10 @@ internal sealed class RingCursor(SubscribeOptions options)
     /// <summary>Throws if the daemon disconnected the subscription after the events just returned.</summary>
     public void ThrowIfDisconnected()
     {
-        if (_pendingCut is { } cut) throw CreateDisconnectException(cut);
+        if (_pendingDisconnect is { } cut) throw CreateDisconnectException(cut);
     }
 
-    private Cut? _pendingCut;
+    private Cut? _pendingDisconnect;
 
     private void CheckIncarnation(SubscribeResponse response)
     {

@@ -4,13 +4,13 @@ namespace Membership.Client;
 internal static class DaemonErrorCodes
 {
     /// <summary>The daemon no longer retains the subscription's position.</summary>
-    public const string PositionGone = "POSITION_GONE";
+    public const string PositionNoLongerRetained = "POSITION_GONE";
 
     /// <summary>The subscription's position is ahead of the daemon's stream, because the daemon restarted.</summary>
     public const string PositionAhead = "POSITION_AHEAD";
 
     /// <summary>A group watch was disconnected, and the call ended before the reader received the notification.</summary>
-    public const string WatchCut = "WATCH_CUT";
+    public const string WatchDisconnected = "WATCH_CUT";
 
     /// <summary>The lock session has ended and its locks are lost.</summary>
     public const string LocksLost = "LOCKS_LOST";
@@ -18,13 +18,13 @@ internal static class DaemonErrorCodes
     /// <summary>Waiting for the lock would deadlock.</summary>
     public const string LockDeadlock = "LOCK_DEADLOCK";
 
-    /// <summary>The metadata key, sent with <see cref="PositionGone"/>, for the position after which a subscription can resume.</summary>
-    public const string OldestPosition = "oldest_position";
+    /// <summary>The metadata key, sent with <see cref="PositionNoLongerRetained"/>, for the position after which a subscription can resume.</summary>
+    public const string OldestPositionKey = "oldest_position";
 
     /// <summary>Maps an error code to a reason. Returns null if the gRPC status decides, as it does for codes from newer daemons.</summary>
     public static MembershipReason? ToReason(string? errorCode) => errorCode switch
     {
-        "SESSION_CUT" or WatchCut or PositionGone or PositionAhead => MembershipReason.CutOff,
+        "SESSION_CUT" or WatchDisconnected or PositionNoLongerRetained or PositionAhead => MembershipReason.CutOff,
         "NODE_LEAVING" or "DAEMON_STOPPED" => MembershipReason.Unavailable,
         "GROUP_NAME" => MembershipReason.Invalid,
         "MESSAGE_TOO_LARGE" or "GROUPS_LIMIT" or "MEMBERSHIPS_LIMIT" or "STREAMS_LIMIT" => MembershipReason.LimitReached,

@@ -26,7 +26,7 @@ internal abstract record Endpoint
         endpoint = null;
         error = null;
         text ??= "";
-        if (Multiple.TryParse(text) is { } several) endpoint = several;
+        if (EndpointList.TryParse(text) is { } several) endpoint = several;
         else if (text.StartsWith('/') || text.StartsWith("./", StringComparison.Ordinal)) endpoint = new UnixSocket(text);
         else if (text.StartsWith("unix:///", StringComparison.Ordinal)) endpoint = new UnixSocket(text["unix://".Length..]);
         else if (TryParseUri(text, out var address) && address.Scheme == Uri.UriSchemeHttp) endpoint = new Tcp(address);
@@ -42,7 +42,7 @@ internal abstract record Endpoint
         return address is not null;
     }
 
-    public abstract GrpcChannel Open(MembershipClientOptions options);
+    public abstract GrpcChannel OpenChannel(MembershipClientOptions options);
 
     /// <summary>Whether the endpoint requires TLS certificates.</summary>
     public virtual bool RequiresTls => false;
@@ -52,7 +52,7 @@ internal abstract record Endpoint
     /// <summary>A local Unix socket. The server's user is verified before anything is sent.</summary>
     public sealed record UnixSocket(string Path) : Endpoint
     {
-        public override GrpcChannel Open(MembershipClientOptions options) =>
+        public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
             UnixChannel.Open(Path, options.TrustedServerUsers, MaxReceiveBytes);
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
@@ -62,7 +62,7 @@ internal abstract record Endpoint
     /// <summary>A mutual TLS connection to a remote daemon.</summary>
     public sealed record Tls(Uri Address) : Endpoint
     {
-        public override GrpcChannel Open(MembershipClientOptions options) =>
+        public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
             TlsChannel.Open(Address, GetTlsFiles(options), MaxReceiveBytes);
 
         public override bool RequiresTls => true;
@@ -77,7 +77,7 @@ internal abstract record Endpoint
     /// <summary>HTTP/2 without TLS.</summary>
     public sealed record Tcp(Uri Address) : Endpoint
     {
-        public override GrpcChannel Open(MembershipClientOptions options) =>
+        public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
             GrpcChannel.ForAddress(Address, new GrpcChannelOptions { MaxReceiveMessageSize = MaxReceiveBytes });
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
@@ -97,24 +97,24 @@ internal abstract record Endpoint
     }
 
     /// <summary>Several daemons of one cluster. Connects to the first that responds, starting with the one that responded last.</summary>
-    public sealed record Multiple(IReadOnlyList<Endpoint> All) : Endpoint
+    public sealed record EndpointList(IReadOnlyList<Endpoint> All) : Endpoint
     {
         /// <summary>The placeholder host sent in requests. It is never resolved.</summary>
-        private const string HostName = "http://localhost";
+        private const string PlaceholderHost = "http://localhost";
 
         private int _currentIndex;
 
         /// <summary>Parses a comma-separated list. Returns null if the text is invalid or a single endpoint, whose path may contain commas.</summary>
-        public static Multiple? TryParse(string text)
+        public static EndpointList? TryParse(string text)
         {
             if (!text.Contains(',')) return null;
             var all = text.Split(',', StringSplitOptions.TrimEntries).Select(static part => Endpoint.TryParse(part, out var endpoint, out _) ? endpoint : null).ToList();
-            return all.TrueForAll(static endpoint => endpoint is not null) ? new Multiple([.. all.OfType<Endpoint>()]) : null;
+            return all.TrueForAll(static endpoint => endpoint is not null) ? new EndpointList([.. all.OfType<Endpoint>()]) : null;
         }
 
         public override bool RequiresTls => All.Any(static endpoint => endpoint.RequiresTls);
 
-        public override GrpcChannel Open(MembershipClientOptions options) => ClientChannel.Open(HostName, token => ConnectAsync(options, token), MaxReceiveBytes);
+        public override GrpcChannel OpenChannel(MembershipClientOptions options) => ClientChannel.Open(PlaceholderHost, token => ConnectAsync(options, token), MaxReceiveBytes);
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
         {

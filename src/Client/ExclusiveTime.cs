@@ -17,16 +17,16 @@ public sealed class ExclusiveTime
     private readonly TimeProvider _time;
     private readonly long _requestedAt;
     private readonly long _respondedAt;
-    private readonly TimeSpan _left;
-    private readonly TimeSpan _begins;
+    private readonly TimeSpan _remainingAtRequest;
+    private readonly TimeSpan _beginsInAtResponse;
 
     private ExclusiveTime(Quorum quorum, TimeProvider time, long requestedAt, long respondedAt, bool isLocal)
     {
         (Quorum, _time, _requestedAt, _respondedAt) = (quorum, time, requestedAt, respondedAt);
-        (_left, _begins) = (TimeSpan.FromMilliseconds(quorum.QuorateForMs), TimeSpan.FromMilliseconds(quorum.ExclusiveInMs));
+        (_remainingAtRequest, _beginsInAtResponse) = (TimeSpan.FromMilliseconds(quorum.QuorateForMs), TimeSpan.FromMilliseconds(quorum.ExclusiveInMs));
         if (isLocal) return;
-        _left -= _left / ClockDriftDivisor;
-        _begins += _begins / ClockDriftDivisor;
+        _remainingAtRequest -= _remainingAtRequest / ClockDriftDivisor;
+        _beginsInAtResponse += _beginsInAtResponse / ClockDriftDivisor;
     }
 
     /// <summary>The quorum state from which this lease was computed. Its <c>QuorateUntilNs</c> and <c>ExclusiveFromNs</c> are nanoseconds of CLOCK_MONOTONIC on the daemon's host; 0 means never.</summary>
@@ -36,10 +36,10 @@ public sealed class ExclusiveTime
     public bool IsNow => BeginsIn == TimeSpan.Zero && Left > TimeSpan.Zero;
 
     /// <summary>The remaining lease time, counted from when the request was sent. Zero if the lease has expired, there is no quorum, or this partition is never exclusive.</summary>
-    public TimeSpan Left => ClampToZero(_left - _time.GetElapsedTime(_requestedAt));
+    public TimeSpan Left => ClampToZero(_remainingAtRequest - _time.GetElapsedTime(_requestedAt));
 
     /// <summary>The time until the lease starts, counted from when the response arrived. Zero if it has started. Meaningless if <see cref="Left"/> is zero.</summary>
-    public TimeSpan BeginsIn => ClampToZero(_begins - _time.GetElapsedTime(_respondedAt));
+    public TimeSpan BeginsIn => ClampToZero(_beginsInAtResponse - _time.GetElapsedTime(_respondedAt));
 
     internal static ExclusiveTime FromQuorum(Quorum quorum, TimeProvider time, long requestedAt, bool isLocal) => new(quorum, time, requestedAt, time.GetTimestamp(), isLocal);
 

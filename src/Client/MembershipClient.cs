@@ -31,9 +31,9 @@ public sealed class MembershipClient : IAsyncDisposable
     private readonly Func<Random> _random;
 
     private MembershipClient(MembershipClientOptions options, Func<Random> random, Endpoint endpoint, GrpcChannel channel)
-        : this(options, random, channel.CreateCallInvoker(), endpoint is Endpoint.Multiple several ? new LockDaemons(several.All, options) : null, FastPathAddress.FromEndpoint(endpoint, options)) => _channel = channel;
+        : this(options, random, channel.CreateCallInvoker(), endpoint is Endpoint.EndpointList several ? new LockDaemonSelector(several.All, options) : null, FastPathAddress.FromEndpoint(endpoint, options)) => _channel = channel;
 
-    private MembershipClient(MembershipClientOptions options, Func<Random> random, CallInvoker calls, LockDaemons? lockDaemons = null, FastPathAddress? fastPath = null)
+    private MembershipClient(MembershipClientOptions options, Func<Random> random, CallInvoker calls, LockDaemonSelector? lockDaemons = null, FastPathAddress? fastPath = null)
     {
         _options = options;
         _random = random;
@@ -47,9 +47,9 @@ public sealed class MembershipClient : IAsyncDisposable
         WhatIf = new WhatIfClient(new WhatIfService.WhatIfServiceClient(calls), this);
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
-        Locks = new LockClient(locks, lockDaemons ?? new LockDaemons(locks, fastPath), this, options, random);
+        Locks = new LockClient(locks, lockDaemons ?? new LockDaemonSelector(locks, fastPath), this, options, random);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
-        Admin = new AdminService.AdminServiceClient(calls);
+        RawAdminService = new AdminService.AdminServiceClient(calls);
     }
 
     /// <summary>Inspects, controls and serves resources: services that the cluster runs on exactly one node.</summary>
@@ -152,7 +152,7 @@ public sealed class MembershipClient : IAsyncDisposable
     public Task<ProcessGroup> JoinAsync(string group, GroupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
-        return ClientTelemetry.ObserveAsync("join", () => _groups.JoinAsync(group, options ?? new GroupOptions(), cancellationToken), group);
+        return ClientTelemetry.TraceOperationAsync("join", () => _groups.JoinAsync(group, options ?? new GroupOptions(), cancellationToken), group);
     }
 
     /// <summary>Lists all process groups in the cluster with their members, sorted by name.</summary>
@@ -184,12 +184,12 @@ public sealed class MembershipClient : IAsyncDisposable
         string group, GroupWatchOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
-        var cursor = new GroupCursor(group, options ?? new GroupWatchOptions());
-        using var reader = CreateResumingReader($"Watching group {group}", cancel => _groupService.WatchGroup(cursor.NextRequest(), cancellationToken: cancel));
+        var cursor = new GroupWatchCursor(group, options ?? new GroupWatchOptions());
+        using var reader = CreateResumingReader($"Watching group {group}", cancel => _groupService.WatchGroup(cursor.CreateResumeRequest(), cancellationToken: cancel));
         while (true)
         {
             var response = await ReadAsync(reader, () => cursor.Position, cancellationToken).ConfigureAwait(false);
-            foreach (var update in cursor.Accept(response)) yield return update;
+            foreach (var update in cursor.ExtractNewUpdates(response)) yield return update;
             cursor.ThrowIfDisconnected();
         }
     }
@@ -203,11 +203,11 @@ public sealed class MembershipClient : IAsyncDisposable
         SubscribeOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RingCursor(options ?? new SubscribeOptions());
-        using var reader = CreateResumingReader("Subscribing to the ring", cancel => _service.Subscribe(cursor.NextRequest(), cancellationToken: cancel));
+        using var reader = CreateResumingReader("Subscribing to the ring", cancel => _service.Subscribe(cursor.CreateResumeRequest(), cancellationToken: cancel));
         while (true)
         {
             var response = await ReadAsync(reader, () => cursor.Position, cancellationToken).ConfigureAwait(false);
-            var events = cursor.Accept(response);
+            var events = cursor.ExtractNewEvents(response);
             if (events.Count > 0) yield return events;
             cursor.ThrowIfDisconnected();
         }
@@ -221,7 +221,7 @@ public sealed class MembershipClient : IAsyncDisposable
         var call = _service.Multicast(cancellationToken: CancellationToken.None);
         try
         {
-            await call.ResponseHeadersAsync.MayBeAbandoned()
+            await call.ResponseHeadersAsync.IgnoreFailureIfAbandoned()
                 .WaitAsync(_options.CallTimeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return new MulticastStream(call, options ?? new MulticastOptions(), _options.TimeProvider);
         }
@@ -262,16 +262,16 @@ public sealed class MembershipClient : IAsyncDisposable
     }
 
     /// <summary>The raw administration service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
-    internal AdminService.AdminServiceClient Admin { get; }
+    internal AdminService.AdminServiceClient RawAdminService { get; }
 
     /// <summary>The raw group service, which <c>mbr</c> uses with <see cref="CallAsync"/> and <see cref="StreamAsync"/>.</summary>
-    internal GroupService.GroupServiceClient GroupCalls => _groupService;
+    internal GroupService.GroupServiceClient RawGroupService => _groupService;
 
     /// <summary>The raw membership service, which <c>mbr</c> uses with <see cref="StreamAsync"/>.</summary>
-    internal MembershipService.MembershipServiceClient RingCalls => _service;
+    internal MembershipService.MembershipServiceClient RawMembershipService => _service;
 
     /// <summary>The number of outstanding group messages, whether already written or still queued.</summary>
-    internal int OutstandingGroupMessages => _groups.OutstandingCount;
+    internal int OutstandingGroupMessages => _groups.OutstandingMessageCount;
 
     /// <summary>The size in bytes of the group events that were received but not yet read.</summary>
     internal long GroupBytesUnread => _groups.BytesUnread;
@@ -283,7 +283,7 @@ public sealed class MembershipClient : IAsyncDisposable
         if (options.Check() is [_, ..] errors) throw new ArgumentException(string.Join(' ', errors), nameof(options));
         // Copy the options so that later changes by the caller have no effect.
         var (own, endpoint) = (options.WithClampedDurations(), Endpoint.Parse(options.Endpoint));
-        return new MembershipClient(own, random, endpoint, endpoint.Open(own));
+        return new MembershipClient(own, random, endpoint, endpoint.OpenChannel(own));
     }
 
     /// <summary>Creates a client on a custom transport. Used by in-memory clusters.</summary>
@@ -293,7 +293,7 @@ public sealed class MembershipClient : IAsyncDisposable
     internal Task<TResponse> CallAsync<TResponse>(
         string operation, Func<CallOptions, AsyncUnaryCall<TResponse>> start, CancellationToken cancellationToken)
     {
-        return ClientTelemetry.ObserveAsync(operation, CallOnceAsync);
+        return ClientTelemetry.TraceOperationAsync(operation, CallOnceAsync);
 
         async Task<TResponse> CallOnceAsync()
         {
@@ -322,23 +322,23 @@ public sealed class MembershipClient : IAsyncDisposable
 
     internal async Task ServeAsync(ResourceService.ResourceServiceClient service, string name, Func<FailoverHold, CancellationToken, Task> run, CancellationToken cancellationToken)
     {
-        using var serving = new ConsumerSession(service, _options, new ReconnectPolicy(_options, _random()), name, run);
+        using var serving = new ConsumerResourceSession(service, _options, new ReconnectPolicy(_options, _random()), name, run);
         await serving.RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
     // Reports a position that is no longer available as a SubscriptionCutException.
-    private static async Task<TResponse> ReadAsync<TResponse>(ResumingReader<TResponse> reader, Func<ulong> position, CancellationToken cancellationToken)
+    private static async Task<TResponse> ReadAsync<TResponse>(ReconnectingStreamReader<TResponse> reader, Func<ulong> position, CancellationToken cancellationToken)
     {
         try
         {
             return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (MembershipException refused) when (refused.ErrorCode is DaemonErrorCodes.PositionGone or DaemonErrorCodes.PositionAhead or DaemonErrorCodes.WatchCut)
+        catch (MembershipException refused) when (refused.ErrorCode is DaemonErrorCodes.PositionNoLongerRetained or DaemonErrorCodes.PositionAhead or DaemonErrorCodes.WatchDisconnected)
         {
             throw SubscriptionCutException.From(refused, position());
         }
     }
 
-    private ResumingReader<TResponse> CreateResumingReader<TResponse>(string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open) =>
+    private ReconnectingStreamReader<TResponse> CreateResumingReader<TResponse>(string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open) =>
         new(operation, _options, new ReconnectPolicy(_options, _random()), open);
 }

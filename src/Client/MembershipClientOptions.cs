@@ -97,7 +97,7 @@ public sealed record MembershipClientOptions
         if (ConnectFor < TimeSpan.Zero && ConnectFor != Timeout.InfiniteTimeSpan) errors.Add($"{nameof(ConnectFor)} is {ConnectFor}; it must not be negative.");
         if (ReconnectFor < TimeSpan.Zero && ReconnectFor != Timeout.InfiniteTimeSpan) errors.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
         if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax) errors.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
-        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollLimit) errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollLimit}.");
+        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollMaxUpperBound) errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollMaxUpperBound}.");
         if (GroupOutstandingMax < 1) errors.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
         if (GroupOutstandingBytesMax < 1) errors.Add($"{nameof(GroupOutstandingBytesMax)} is {GroupOutstandingBytesMax}; it must be at least 1.");
         if (GroupWindowBytes < GroupWindowBytesMin) errors.Add($"{nameof(GroupWindowBytes)} is {GroupWindowBytes}; it must be at least {GroupWindowBytesMin}.");
@@ -115,7 +115,7 @@ public sealed record MembershipClientOptions
 
     private const int ProgramNameBytesMax = 64;
     private const int GroupWindowBytesMin = 64 * 1024;
-    private static readonly TimeSpan LockPollLimit = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LockPollMaxUpperBound = TimeSpan.FromMilliseconds(10);
 
     private static void CheckPositive(List<string> errors, string name, TimeSpan value)
     {

@@ -140,8 +140,8 @@ public sealed class SubscriptionCutException : MembershipException
     /// <summary>Creates the exception for a daemon's refusal to resume after a position.</summary>
     internal static SubscriptionCutException From(MembershipException refused, ulong lastPosition)
     {
-        bool hasOldest = ulong.TryParse(refused.Metadata.GetValueOrDefault(DaemonErrorCodes.OldestPosition), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
-        ulong resume = refused.ErrorCode is DaemonErrorCodes.WatchCut ? lastPosition : hasOldest ? oldest : 0;
+        bool hasOldest = ulong.TryParse(refused.Metadata.GetValueOrDefault(DaemonErrorCodes.OldestPositionKey), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
+        ulong resume = refused.ErrorCode is DaemonErrorCodes.WatchDisconnected ? lastPosition : hasOldest ? oldest : 0;
         return new SubscriptionCutException(resume, lastPosition, refused.Message, refused);
     }
 

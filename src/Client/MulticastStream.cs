@@ -29,17 +29,17 @@ namespace Membership.Client;
 public sealed class MulticastStream : IAsyncDisposable
 {
     /// <summary>The number of requests that may be prepared before the connection writes them.</summary>
-    private const int RequestsAhead = 4;
+    private const int PreparedRequestsMax = 4;
 
     private readonly AsyncDuplexStreamingCall<MulticastRequest, MulticastResponse> _call;
     private readonly MulticastOptions _options;
     private readonly TimeProvider _time;
-    private readonly OutstandingGate _outstanding;
-    private readonly ConcurrentQueue<int> _sizes = new();
-    private readonly Channel<ByteString> _accepted = Channel.CreateUnbounded<ByteString>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly OutstandingMessageLimiter _outstanding;
+    private readonly ConcurrentQueue<int> _outstandingSizes = new();
+    private readonly Channel<ByteString> _acceptedPayloads = Channel.CreateUnbounded<ByteString>(new UnboundedChannelOptions { SingleReader = true });
     private readonly Channel<(MulticastReceipt Receipt, int Bytes)> _receipts = Channel.CreateUnbounded<(MulticastReceipt, int)>(new UnboundedChannelOptions { SingleWriter = true });
-    private readonly Task _sending;
-    private readonly Task _receiving;
+    private readonly Task _sendLoop;
+    private readonly Task _receiveLoop;
     private readonly Lock _acceptGate = new();
     private bool _isComplete;
     private long _acceptedCount;
@@ -55,9 +55,9 @@ public sealed class MulticastStream : IAsyncDisposable
         _options = options;
         _time = time;
         // The channels are unbounded, but this gate limits how many entries they can hold.
-        _outstanding = new OutstandingGate(options.MaxOutstanding, options.MaxOutstandingBytes);
-        _sending = SendAcceptedAsync();
-        _receiving = ReceiveAsync();
+        _outstanding = new OutstandingMessageLimiter(options.MaxOutstanding, options.MaxOutstandingBytes);
+        _sendLoop = SendAcceptedAsync();
+        _receiveLoop = ReceiveAsync();
     }
 
     /// <summary>The number of messages accepted by <see cref="SendAsync"/> so far.</summary>
@@ -73,7 +73,7 @@ public sealed class MulticastStream : IAsyncDisposable
         var message = ByteString.CopyFrom(payload.Span);
         bool isAdmitted = !cancellationToken.IsCancellationRequested && _outstanding.TryEnter(message.Length);
         if (!isAdmitted) return SendWhenAdmittedAsync(message, cancellationToken);
-        Accept(message);
+        EnqueueMessage(message);
         return ValueTask.CompletedTask;
     }
 
@@ -96,7 +96,7 @@ public sealed class MulticastStream : IAsyncDisposable
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
         StopAccepting();
-        await Task.WhenAll(_sending, _receiving).WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Task.WhenAll(_sendLoop, _receiveLoop).WaitAsync(cancellationToken).ConfigureAwait(false);
         if (Volatile.Read(ref _failure) is { } failure) throw failure;
     }
 
@@ -105,7 +105,7 @@ public sealed class MulticastStream : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         StopAccepting();
-        var finished = Task.WhenAll(_sending, _receiving);
+        var finished = Task.WhenAll(_sendLoop, _receiveLoop);
         try
         {
             await finished.WaitAsync(Delays.ToTimeout(_options.FlushTimeout), _time).ConfigureAwait(false);
@@ -122,10 +122,10 @@ public sealed class MulticastStream : IAsyncDisposable
     {
         cancellationToken.ThrowIfCancellationRequested();
         if (!await _outstanding.EnterAsync(message.Length, cancellationToken).ConfigureAwait(false)) throw CreateClosedException();
-        Accept(message);
+        EnqueueMessage(message);
     }
 
-    private void Accept(ByteString message)
+    private void EnqueueMessage(ByteString message)
     {
         // Count the message before the stream can end, so that a failure reports it as unconfirmed.
         lock (_acceptGate)
@@ -133,8 +133,8 @@ public sealed class MulticastStream : IAsyncDisposable
             if (!_isComplete)
             {
                 _acceptedCount++;
-                _sizes.Enqueue(message.Length);
-                _accepted.Writer.TryWrite(message);   // Always succeeds: the channel is unbounded and still open.
+                _outstandingSizes.Enqueue(message.Length);
+                _acceptedPayloads.Writer.TryWrite(message);   // Always succeeds: the channel is unbounded and still open.
                 return;
             }
         }
@@ -147,7 +147,7 @@ public sealed class MulticastStream : IAsyncDisposable
         lock (_acceptGate)
         {
             _isComplete = true;
-            _accepted.Writer.TryComplete();
+            _acceptedPayloads.Writer.TryComplete();
         }
     }
 
@@ -157,11 +157,11 @@ public sealed class MulticastStream : IAsyncDisposable
     /// <summary>Batches the accepted messages into requests. Failures are reported by the receive loop, which gets the call's status.</summary>
     private async Task SendAcceptedAsync()
     {
-        var requests = Channel.CreateBounded<MulticastRequest>(new BoundedChannelOptions(RequestsAhead) { SingleReader = true, SingleWriter = true });
+        var requests = Channel.CreateBounded<MulticastRequest>(new BoundedChannelOptions(PreparedRequestsMax) { SingleReader = true, SingleWriter = true });
         var writing = WriteAsync(requests);
         try
         {
-            while (await _accepted.Reader.WaitToReadAsync().ConfigureAwait(false))
+            while (await _acceptedPayloads.Reader.WaitToReadAsync().ConfigureAwait(false))
             {
                 if (!await requests.Writer.WaitToWriteAsync().ConfigureAwait(false)) break;
                 if (NextRequest() is { } request) await requests.Writer.WriteAsync(request).ConfigureAwait(false);
@@ -191,13 +191,13 @@ public sealed class MulticastStream : IAsyncDisposable
 
     private MulticastRequest? NextRequest()
     {
-        if (!_accepted.Reader.TryRead(out var first)) return null;
+        if (!_acceptedPayloads.Reader.TryRead(out var first)) return null;
         var request = new MulticastRequest { Level = _options.Level };
         request.Payloads.Add(first);
         int bytes = first.Length;
-        while (_accepted.Reader.TryPeek(out var next) && bytes + next.Length <= _options.BatchBytes)
+        while (_acceptedPayloads.Reader.TryPeek(out var next) && bytes + next.Length <= _options.BatchBytes)
         {
-            if (!_accepted.Reader.TryRead(out next)) break;
+            if (!_acceptedPayloads.Reader.TryRead(out next)) break;
             request.Payloads.Add(next);
             bytes += next.Length;
         }
@@ -209,16 +209,16 @@ public sealed class MulticastStream : IAsyncDisposable
         try
         {
             while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false)) PublishReceipts(_call.ResponseStream.Current);
-            if (AcceptedCount == ConfirmedCount && _accepted.Reader.Completion.IsCompleted) End(null);
-            else End(new MembershipException(MembershipReason.Unavailable, "Multicast: the daemon ended the stream."));
+            if (AcceptedCount == ConfirmedCount && _acceptedPayloads.Reader.Completion.IsCompleted) EndStream(null);
+            else EndStream(new MembershipException(MembershipReason.Unavailable, "Multicast: the daemon ended the stream."));
         }
         catch (RpcException broken)
         {
-            End(MembershipException.From(broken, "Multicast"));
+            EndStream(MembershipException.From(broken, "Multicast"));
         }
         catch (Exception exception)
         {
-            End(MembershipException.Unexpected(exception, "Multicast"));
+            EndStream(MembershipException.Unexpected(exception, "Multicast"));
         }
     }
 
@@ -229,13 +229,13 @@ public sealed class MulticastStream : IAsyncDisposable
             long number = Interlocked.Increment(ref _confirmedCount);
             string? failure = receipt.Failure.Length > 0 ? receipt.Failure : null;
             var given = new MulticastReceipt(number, receipt.Counter, receipt.RingId, receipt.Seq, receipt.Index, receipt.TNs, failure) { IsIndeterminate = receipt.InDoubt };
-            if (!_sizes.TryDequeue(out int bytes)) continue;   // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
+            if (!_outstandingSizes.TryDequeue(out int bytes)) continue;   // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
             if (_options.DiscardReceipts) _outstanding.Exit(bytes);
             else _receipts.Writer.TryWrite((given, bytes));
         }
     }
 
-    private void End(MembershipException? cause)
+    private void EndStream(MembershipException? cause)
     {
         if (cause is not null)
         {
@@ -243,7 +243,7 @@ public sealed class MulticastStream : IAsyncDisposable
             {
                 Volatile.Write(ref _failure, new MulticastInterruptedException(_confirmedCount, _acceptedCount - _confirmedCount, cause));
                 _isComplete = true;
-                _accepted.Writer.TryComplete();
+                _acceptedPayloads.Writer.TryComplete();
             }
         }
         _receipts.Writer.TryComplete(_failure);

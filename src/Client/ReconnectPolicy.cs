@@ -4,7 +4,7 @@ namespace Membership.Client;
 /// <remarks>Not thread-safe. Deterministic for the same inputs and random numbers.</remarks>
 internal sealed class ReconnectPolicy(MembershipClientOptions options, Random random)
 {
-    private readonly InternalErrorSeries _internalErrors = new(options);
+    private readonly InternalErrorRetryBudget _internalErrors = new(options);
     private bool _wasConnected;
     private int _failures;
     private TimeSpan? _brokenSince;
@@ -24,9 +24,9 @@ internal sealed class ReconnectPolicy(MembershipClientOptions options, Random ra
         if (IsFinal(reason)) return null;
         if (reason is MembershipReason.Internal)
         {
-            _internalErrors.Add(now);
+            _internalErrors.RecordError(now);
             if (_internalErrors.IsExhausted) return null;
-            _failures = Math.Max(_failures, _internalErrors.Count - 1);   // Keep increasing the delay even though each connection succeeds.
+            _failures = Math.Max(_failures, _internalErrors.ErrorCount - 1);   // Keep increasing the delay even though each connection succeeds.
         }
 
         _brokenSince ??= now;
@@ -45,7 +45,7 @@ internal sealed class ReconnectPolicy(MembershipClientOptions options, Random ra
 
     private TimeSpan NextDelay()
     {
-        var pause = Delays.Backoff(Delays.ClampDelay(options.ReconnectDelayMin), Delays.ClampDelay(options.ReconnectDelayMax), _failures);
+        var pause = Delays.ComputeBackoff(Delays.ClampDelay(options.ReconnectDelayMin), Delays.ClampDelay(options.ReconnectDelayMax), _failures);
         if (_failures < int.MaxValue) _failures++;
         return pause * (1 - (random.NextDouble() / 2));
     }

@@ -34,25 +34,25 @@ public enum GroupError
 /// <summary>Process group counters since this node started.</summary>
 public sealed class CpgCounters
 {
-    private readonly long[] _dropped = new long[(int)GroupError.NotSynchronised + 1];
+    private readonly long[] _dropsPerReason = new long[(int)GroupError.NotSynchronised + 1];
 
     /// <summary>The number of ordered messages from group members, whether or not they had a local recipient.</summary>
-    public long Messages { get; internal set; }
+    public long MessageCount { get; internal set; }
 
     /// <summary>The number of membership changes, counted once per affected group.</summary>
-    public long Changes { get; internal set; }
+    public long MembershipChangeCount { get; internal set; }
 
     /// <summary>The number of join list exchanges that completed.</summary>
-    public long Synchronisations { get; internal set; }
+    public long JoinListExchangeCount { get; internal set; }
 
     /// <summary>The number of join list exchanges that a view change aborted.</summary>
-    public long SynchronisationsAborted { get; internal set; }
+    public long AbortedJoinListExchangeCount { get; internal set; }
 
     /// <summary>The number of memberships that were missing from their own node's join list. A nonzero value indicates a bug.</summary>
-    public long UnconfirmedMemberships { get; internal set; }
+    public long UnconfirmedMembershipCount { get; internal set; }
 
     /// <summary>Returns the number of messages dropped for the given reason.</summary>
-    public long Dropped(GroupError error) => _dropped[(int)error];
+    public long GetDroppedCount(GroupError error) => _dropsPerReason[(int)error];
 
-    internal void Drop(GroupError error) => _dropped[(int)error]++;
+    internal void RecordDrop(GroupError error) => _dropsPerReason[(int)error]++;
 }

@@ -30,19 +30,19 @@ public sealed partial class CpgNode
     public void OnView(View view, ICpgEffects effects)
     {
         ArgumentNullException.ThrowIfNull(view);
-        if (_lists.IsActive) AbortSynchronisation(effects);
-        if (view.Transitional) return;
+        if (_joinLists.IsActive) AbortJoinListExchange(effects);
+        if (view.IsTransitional) return;
         _view = view.Id;
         var kept = new HashSet<ViewMember>(view.Members);
         kept.ExceptWith(view.Joined);
         _self = FindSelf(view);
         kept.Add(_self);
         _table.StageRemovalOfAllExcept(kept);
-        Emit(GroupReason.NodeDown, effects);
+        EmitStagedChanges(GroupChangeReason.NodeDown, effects);
         if (!_table.TryGetNode(_self.Node, _self.Incarnation, out _)) _table.AddNode(_self);
         Invariant.Holds(_table.NodeCount <= view.Members.Count, "CPG-2", $"{_table.NodeCount} nodes in a view of {view.Members.Count}");
         if (_table.NodeCount == view.Members.Count) return;
-        _lists.Begin(view);
+        _joinLists.Begin(view);
         _isJoinListPending = true;
         SubmitPendingJoinList(effects);
     }
@@ -51,97 +51,97 @@ public sealed partial class CpgNode
     /// <remarks>The delay does not affect the content, because this node's memberships cannot change during an exchange.</remarks>
     private void SubmitPendingJoinList(ICpgEffects effects)
     {
-        if (!_isJoinListPending || _ownPartsInFlight > 0 || !_lists.IsActive) return;
+        if (!_isJoinListPending || _ownJoinListPartsInFlight > 0 || !_joinLists.IsActive) return;
         Invariant.Holds(_table.TryGetNode(_self.Node, _self.Incarnation, out var own), "CPG-1", $"node {_self.Node}");
         _isJoinListPending = false;
-        _ownPartsInFlight = new JoinListWriter(_view.Ring, ControlMessageBytesMax, effects).Write(_table.Groups(), own!);   // not null: checked above
+        _ownJoinListPartsInFlight = new JoinListWriter(_view.Ring, ControlMessageBytesMax, effects).Write(_table.GetSortedGroups(), own!);   // not null: checked above
     }
 
     /// <summary>Handles the delivery of one part of this node's own join list, possibly in a later view than the one it was written for.</summary>
     private void OnOwnJoinListPart(ICpgEffects effects)
     {
-        if (_ownPartsInFlight > 0) _ownPartsInFlight--;
+        if (_ownJoinListPartsInFlight > 0) _ownJoinListPartsInFlight--;
         SubmitPendingJoinList(effects);
     }
 
     private void OnJoinList(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
-        if (_lists.AddPart(delivery, payload) is { } error) Counters.Drop(error);
-        if (_lists.IsComplete) CompleteSynchronisation(effects);
+        if (_joinLists.AddPart(delivery, payload) is { } error) Counters.RecordDrop(error);
+        if (_joinLists.IsComplete) CompleteJoinListExchange(effects);
     }
 
     /// <summary>Completes the exchange: replaces each node's memberships with its join list, then processes the buffered messages.</summary>
     /// <remarks>Nodes from different views hold different state. The result is the same on all of them only because it depends on the lists alone.</remarks>
-    private void CompleteSynchronisation(ICpgEffects effects)
+    private void CompleteJoinListExchange(ICpgEffects effects)
     {
-        Counters.Synchronisations++;
-        _table.BeginConfirmation();
-        foreach (var (name, list) in _lists.All)
+        Counters.JoinListExchangeCount++;
+        _table.BeginJoinListCheck();
+        foreach (var (name, list) in _joinLists.ListsByMember)
         {
-            if (_table.TryGetNode(name.Node, name.Incarnation, out var known)) RemoveUnconfirmed(known, list);
+            if (_table.TryGetNode(name.Node, name.Incarnation, out var known)) RemoveUnconfirmedMemberships(known, list);
         }
 
-        Emit(GroupReason.ProcessDown, effects);
-        foreach (var (name, list) in _lists.All)
+        EmitStagedChanges(GroupChangeReason.ProcessDown, effects);
+        foreach (var (name, list) in _joinLists.ListsByMember)
         {
             if (!_table.TryGetNode(name.Node, name.Incarnation, out var node)) node = _table.AddNode(name);
             foreach (var part in list.Parts) ApplyJoinListPart(node, part);
         }
 
-        Emit(GroupReason.NodeUp, effects);
-        _lists.End();
-        ProcessBuffered(effects);
+        EmitStagedChanges(GroupChangeReason.NodeUp, effects);
+        _joinLists.End();
+        ProcessBufferedMessages(effects);
     }
 
     /// <summary>Removes the memberships that are missing from, or differ in, the node's own join list.</summary>
-    private void RemoveUnconfirmed(NodeMembers node, JoinList list)
+    private void RemoveUnconfirmedMemberships(NodeGroupMemberships node, JoinList list)
     {
         foreach (var part in list.Parts)
         {
             var reader = new JoinListReader(part);
-            while (reader.TryNext(out var entry))
+            while (reader.TryReadNext(out var entry))
             {
-                if (node.Slots.TryGetValue(entry.Slot, out var membership) && !_table.Confirm(membership, entry, reader.Name)) RemoveUnconfirmedMembership(node, membership);
+                if (node.MembershipsBySlot.TryGetValue(entry.Slot, out var membership) && !_table.TryConfirmMembership(membership, entry, reader.CurrentGroupName)) RemoveUnconfirmedMembership(node, membership);
             }
         }
 
-        foreach (var unconfirmed in _table.Unconfirmed(node)) RemoveUnconfirmedMembership(node, unconfirmed);
+        foreach (var unconfirmed in _table.GetUnconfirmedMemberships(node)) RemoveUnconfirmedMembership(node, unconfirmed);
     }
 
-    private void RemoveUnconfirmedMembership(NodeMembers node, Membership unconfirmed)
+    private void RemoveUnconfirmedMembership(NodeGroupMemberships node, ReplicatedMembership unconfirmed)
     {
-        Counters.UnconfirmedMemberships++;
+        Counters.UnconfirmedMembershipCount++;
         _table.StageLeave(node, unconfirmed);
-        if (node.Name.Node == _options.Self) _local.Remove(unconfirmed.Slot);
+        if (node.ViewMember.Node == _options.Self) _localMemberships.Remove(unconfirmed.Slot);
     }
 
-    /// <summary>Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in <see cref="RemoveUnconfirmed"/>.</summary>
-    private void ApplyJoinListPart(NodeMembers node, byte[] part)
+    /// <summary>Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in <see cref="RemoveUnconfirmedMemberships"/>.</summary>
+    private void ApplyJoinListPart(NodeGroupMemberships node, byte[] part)
     {
         var reader = new JoinListReader(part);
-        while (reader.TryNext(out var entry))
+        while (reader.TryReadNext(out var entry))
         {
-            if (node.Slots.ContainsKey(entry.Slot)) continue;
-            if (_table.StageJoin(node, entry.Slot, entry.Session, entry.Pid, reader.Name) is { } error) Counters.Drop(error);
+            if (node.MembershipsBySlot.ContainsKey(entry.Slot)) continue;
+            if (_table.StageJoin(node, entry.Slot, entry.Session, entry.Pid, reader.CurrentGroupName) is { } error) Counters.RecordDrop(error);
         }
     }
 
-    private void AbortSynchronisation(ICpgEffects effects)
+    private void AbortJoinListExchange(ICpgEffects effects)
     {
-        Counters.SynchronisationsAborted++;
-        _lists.End();
-        ProcessBuffered(effects);
+        Counters.AbortedJoinListExchangeCount++;
+        _joinLists.End();
+        ProcessBufferedMessages(effects);
     }
 
-    private void ProcessBuffered(ICpgEffects effects)
+    private void ProcessBufferedMessages(ICpgEffects effects)
     {
-        for (var index = 0; index < _buffered.Count; index++)
+        for (var index = 0; index < _bufferedMessages.Count; index++)
         {
-            var payload = _buffered.Read(index, out var delivery);
-            Process(delivery, payload, effects);
+            var payload = _bufferedMessages.Read(index, out var delivery);
+            ApplyMessage(delivery, payload, effects);
         }
 
-        _buffered.Clear();
+        _bufferedMessages.Clear();
     }
 
     private ViewMember FindSelf(View view)

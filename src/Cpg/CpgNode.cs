@@ -12,13 +12,13 @@ public sealed partial class CpgNode
 {
     private readonly CpgOptions _options;
     private readonly GroupTable _table;
-    private readonly LocalMemberships _local;
-    private readonly JoinLists _lists = new();
-    private readonly MessageBuffer _buffered = new();
-    private readonly Dictionary<string, int> _watched = [];
+    private readonly LocalMemberships _localMemberships;
+    private readonly JoinListExchange _joinLists = new();
+    private readonly DeferredMessageBuffer _bufferedMessages = new();
+    private readonly Dictionary<string, int> _watchCountsByGroup = [];
     private ViewId _view;
     private ViewMember _self;
-    private int _ownPartsInFlight;      // parts of this node's join lists that are submitted but not yet delivered
+    private int _ownJoinListPartsInFlight;      // parts of this node's join lists that are submitted but not yet delivered
     private bool _isJoinListPending;     // the current view needs this node's join list, which is not yet submitted
 
     public CpgNode(CpgOptions options)
@@ -27,17 +27,17 @@ public sealed partial class CpgNode
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MessageBytesMax, CpgOptions.MessageBytesMin, nameof(options));
         _options = options;
         _table = new GroupTable(options.Self);
-        _local = new LocalMemberships(Math.Min(options.LocalMembershipsMax, CpgOptions.MembershipsPerNodeMax));
+        _localMemberships = new LocalMemberships(Math.Min(options.LocalMembershipsMax, CpgOptions.MembershipsPerNodeMax));
     }
 
     /// <summary>Process group counters since this node started.</summary>
     public CpgCounters Counters { get; } = new();
 
     /// <summary>True while the join list exchange of a new view is in progress. Group messages and membership changes are buffered meanwhile.</summary>
-    public bool IsSynchronising => _lists.IsActive;
+    public bool IsExchangingJoinLists => _joinLists.IsActive;
 
     /// <summary>The names of all non-empty groups, in ascending UTF-8 byte order.</summary>
-    public IEnumerable<string> Groups => _table.Groups().Where(group => group.Members.Length > 0).Select(group => group.Name);
+    public IEnumerable<string> GroupNames => _table.GetSortedGroups().Where(group => group.Members.Length > 0).Select(group => group.Name);
 
     /// <summary>Returns the members of a group in ascending order, or an empty list if the group does not exist.</summary>
     public IReadOnlyList<GroupMember> MembersOf(string group) => _table.MembersOf(group);
@@ -45,10 +45,10 @@ public sealed partial class CpgNode
     /// <summary>Submits a join for a local session. The session becomes a member when <see cref="ICpgEffects.Changed"/> lists it as joined.</summary>
     public JoinResult Join(uint session, uint pid, string group, ICpgEffects effects)
     {
-        if (GroupName.Check(group) is not null) return new JoinResult(GroupStatus.BadName, 0);
-        if (_local.Has(session, group)) return new JoinResult(GroupStatus.AlreadyJoined, 0);
-        if (_local.IsFull) return new JoinResult(GroupStatus.LimitReached, 0);
-        var slot = _local.Add(session, group).Slot;
+        if (GroupName.Validate(group) is not null) return new JoinResult(GroupRequestStatus.BadName, 0);
+        if (_localMemberships.Contains(session, group)) return new JoinResult(GroupRequestStatus.AlreadyJoined, 0);
+        if (_localMemberships.IsFull) return new JoinResult(GroupRequestStatus.LimitReached, 0);
+        var slot = _localMemberships.Add(session, group).Slot;
         Span<byte> message = stackalloc byte[1 + (3 * GroupWire.VarintBytesMax) + GroupName.BytesMax];
         message[0] = (byte)GroupMessageKind.Join;
         var length = 1;
@@ -57,41 +57,41 @@ public sealed partial class CpgNode
         length += GroupWire.WriteVarint(message[length..], pid);
         length += Encoding.UTF8.GetBytes(group, message[length..]);
         effects.SubmitControl(message[..length]);
-        return new JoinResult(GroupStatus.Accepted, slot);
+        return new JoinResult(GroupRequestStatus.Accepted, slot);
     }
 
     /// <summary>Submits a leave. The change that lists the member as left is the last event of the membership.</summary>
-    public GroupStatus Leave(uint slot, ICpgEffects effects)
+    public GroupRequestStatus Leave(uint slot, ICpgEffects effects)
     {
-        if (!_local.TryGet(slot, out var membership) || membership.IsLeaving) return GroupStatus.NotJoined;
+        if (!_localMemberships.TryGet(slot, out var membership) || membership.IsLeaving) return GroupRequestStatus.NotJoined;
         membership.IsLeaving = true;
-        SubmitLeave([slot], GroupReason.Leave, effects);
-        return GroupStatus.Accepted;
+        SubmitLeave([slot], GroupChangeReason.Leave, effects);
+        return GroupRequestStatus.Accepted;
     }
 
     /// <summary>Makes a closed session leave all its groups with reason ProcessDown.</summary>
     public void EndSession(uint session, ICpgEffects effects)
     {
-        foreach (var slots in _local.EndSession(session).Chunk((ControlMessageBytesMax - 2) / GroupWire.VarintBytesMax))
-            SubmitLeave(slots, GroupReason.ProcessDown, effects);
+        foreach (var slots in _localMemberships.MarkSessionLeaving(session).Chunk((ControlMessageBytesMax - 2) / GroupWire.VarintBytesMax))
+            SubmitLeave(slots, GroupChangeReason.ProcessDown, effects);
     }
 
     /// <summary>Reports a group's messages on this node even if the group has no local member. Watching is local and is not replicated.</summary>
-    public void Watch(string group) => _watched[group] = _watched.GetValueOrDefault(group) + 1;
+    public void Watch(string group) => _watchCountsByGroup[group] = _watchCountsByGroup.GetValueOrDefault(group) + 1;
 
     /// <summary>Cancels one call to <see cref="Watch"/>.</summary>
     public void Unwatch(string group)
     {
-        if (_watched.GetValueOrDefault(group) is var watches and > 1) _watched[group] = watches - 1;
-        else _watched.Remove(group);
+        if (_watchCountsByGroup.GetValueOrDefault(group) is var watches and > 1) _watchCountsByGroup[group] = watches - 1;
+        else _watchCountsByGroup.Remove(group);
     }
 
     /// <summary>Sends a message to the group of the given membership, whose join may still be pending. Does not allocate.</summary>
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects)
     {
-        if (!_local.TryGet(slot, out var membership) || membership.IsLeaving) return new SendResult(GroupStatus.NotJoined, 0);
-        if (payload.Length > _options.MessageBytesMax) return new SendResult(GroupStatus.TooLarge, 0);
-        if (_buffered.Bytes > CpgOptions.BufferedBytesMax) return new SendResult(GroupStatus.QueueFull, 0);
+        if (!_localMemberships.TryGet(slot, out var membership) || membership.IsLeaving) return new SendResult(GroupRequestStatus.NotJoined, 0);
+        if (payload.Length > _options.MessageBytesMax) return new SendResult(GroupRequestStatus.TooLarge, 0);
+        if (_bufferedMessages.BytesInUse > CpgOptions.BufferedBytesMax) return new SendResult(GroupRequestStatus.QueueFull, 0);
         Span<byte> header = stackalloc byte[GroupWire.MessageHeaderBytesMax];
         var (status, counter) = effects.Submit(header[..GroupWire.WriteMessageHeader(header, slot)], payload, level);
         return new SendResult(ToGroupStatus(status), counter);
@@ -101,18 +101,18 @@ public sealed partial class CpgNode
     public void OnMessage(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
         var isList = KindOf(payload) == GroupMessageKind.JoinList;
-        if (!_lists.IsActive) Process(delivery, payload, effects);
+        if (!_joinLists.IsActive) ApplyMessage(delivery, payload, effects);
         else if (isList) OnJoinList(delivery, payload, effects);
-        else _buffered.Add(delivery, payload);
+        else _bufferedMessages.Add(delivery, payload);
         if (isList && delivery.Sender == _options.Self) OnOwnJoinListPart(effects);
     }
 
     /// <summary>Applies a message, or drops it if the sender has not synchronised its group state with this node.</summary>
-    private void Process(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
+    private void ApplyMessage(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
         if (!_table.TryGetNode(delivery.Sender, delivery.SenderIncarnation, out var node))
         {
-            Counters.Drop(GroupError.NotSynchronised);
+            Counters.RecordDrop(GroupError.NotSynchronised);
             return;
         }
 
@@ -121,75 +121,75 @@ public sealed partial class CpgNode
             case GroupMessageKind.Message: OnGroupMessage(delivery, node, payload[1..], effects); break;
             case GroupMessageKind.Join: OnJoin(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.Leave: OnLeave(node, new GroupMessageReader(payload[1..]), effects); break;
-            case GroupMessageKind.JoinList: Counters.Drop(GroupError.StaleJoinList); break;
-            default: Counters.Drop(GroupError.UnknownKind); break;
+            case GroupMessageKind.JoinList: Counters.RecordDrop(GroupError.StaleJoinList); break;
+            default: Counters.RecordDrop(GroupError.UnknownKind); break;
         }
     }
 
-    private void OnGroupMessage(in Delivery delivery, NodeMembers node, ReadOnlySpan<byte> body, ICpgEffects effects)
+    private void OnGroupMessage(in Delivery delivery, NodeGroupMemberships node, ReadOnlySpan<byte> body, ICpgEffects effects)
     {
         var reader = new GroupMessageReader(body);
         var slot = reader.ReadVarint();
         if (reader.HasFailed)
         {
-            Counters.Drop(GroupError.Malformed);
+            Counters.RecordDrop(GroupError.Malformed);
             return;
         }
 
         var isOwn = delivery.Sender == _options.Self;
-        if (!node.Slots.TryGetValue(slot, out var membership))
+        if (!node.MembershipsBySlot.TryGetValue(slot, out var membership))
         {
-            Counters.Drop(GroupError.UnknownSlot);
+            Counters.RecordDrop(GroupError.UnknownSlot);
             if (isOwn) effects.Dropped(delivery.Counter);
             return;
         }
 
-        Counters.Messages++;
-        if (!isOwn && membership.Group.LocalMembers == 0 && !_watched.ContainsKey(membership.Group.Name)) return;
+        Counters.MessageCount++;
+        if (!isOwn && membership.Group.LocalMemberCount == 0 && !_watchCountsByGroup.ContainsKey(membership.Group.Name)) return;
         effects.Message(new GroupDelivery(membership.Group.Name, membership.Member, slot, _view, delivery), reader.Remaining);
     }
 
-    private void OnJoin(NodeMembers node, GroupMessageReader reader, ICpgEffects effects)
+    private void OnJoin(NodeGroupMemberships node, GroupMessageReader reader, ICpgEffects effects)
     {
         var (slot, session, pid) = (reader.ReadVarint(), reader.ReadVarint(), reader.ReadVarint());
         if (reader.HasFailed || slot == 0)
         {
-            Counters.Drop(GroupError.Malformed);
+            Counters.RecordDrop(GroupError.Malformed);
             return;
         }
 
-        if (_table.StageJoin(node, slot, session, pid, reader.Remaining) is { } error) Counters.Drop(error);
-        else Emit(GroupReason.Join, effects);
+        if (_table.StageJoin(node, slot, session, pid, reader.Remaining) is { } error) Counters.RecordDrop(error);
+        else EmitStagedChanges(GroupChangeReason.Join, effects);
     }
 
-    private void OnLeave(NodeMembers node, GroupMessageReader reader, ICpgEffects effects)
+    private void OnLeave(NodeGroupMemberships node, GroupMessageReader reader, ICpgEffects effects)
     {
         var reason = reader.ReadByte();
-        if (CheckLeave(node, reader, reason) is { } error)
+        if (ValidateLeave(node, reader, reason) is { } error)
         {
-            Counters.Drop(error);
+            Counters.RecordDrop(error);
             return;
         }
 
         while (!reader.IsAtEnd)
         {
             var slot = reader.ReadVarint();
-            _table.StageLeave(node, node.Slots[slot]);
-            if (node.Name.Node == _options.Self) _local.Remove(slot);
+            _table.StageLeave(node, node.MembershipsBySlot[slot]);
+            if (node.ViewMember.Node == _options.Self) _localMemberships.Remove(slot);
         }
 
-        Emit((GroupReason)reason, effects);
+        EmitStagedChanges((GroupChangeReason)reason, effects);
     }
 
     /// <summary>Validates a whole leave message before any of it is applied: the slots must ascend and must all belong to the sender.</summary>
-    private static GroupError? CheckLeave(NodeMembers node, GroupMessageReader reader, byte reason)
+    private static GroupError? ValidateLeave(NodeGroupMemberships node, GroupMessageReader reader, byte reason)
     {
-        if (reader.HasFailed || reader.IsAtEnd || reason is not ((byte)GroupReason.Leave or (byte)GroupReason.ProcessDown)) return GroupError.Malformed;
+        if (reader.HasFailed || reader.IsAtEnd || reason is not ((byte)GroupChangeReason.Leave or (byte)GroupChangeReason.ProcessDown)) return GroupError.Malformed;
         for (uint last = 0; !reader.IsAtEnd;)
         {
             var slot = reader.ReadVarint();
             if (reader.HasFailed || slot <= last) return GroupError.Malformed;
-            if (!node.Slots.ContainsKey(slot)) return GroupError.UnknownSlot;
+            if (!node.MembershipsBySlot.ContainsKey(slot)) return GroupError.UnknownSlot;
             last = slot;
         }
 
@@ -197,11 +197,11 @@ public sealed partial class CpgNode
     }
 
     /// <summary>The maximum size of a control message in bytes, capped at the ring's message limit.</summary>
-    private int ControlMessageBytesMax => Math.Min(GroupWire.ControlBytesMax, _options.MessageBytesMax);
+    private int ControlMessageBytesMax => Math.Min(GroupWire.ControlMessageBytesMax, _options.MessageBytesMax);
 
-    private void Emit(GroupReason reason, ICpgEffects effects) => Counters.Changes += _table.Emit(reason, _view, effects);
+    private void EmitStagedChanges(GroupChangeReason reason, ICpgEffects effects) => Counters.MembershipChangeCount += _table.ApplyAndEmitStagedChanges(reason, _view, effects);
 
-    private static void SubmitLeave(ReadOnlySpan<uint> slots, GroupReason reason, ICpgEffects effects)
+    private static void SubmitLeave(ReadOnlySpan<uint> slots, GroupChangeReason reason, ICpgEffects effects)
     {
         var message = new byte[2 + (slots.Length * GroupWire.VarintBytesMax)];
         message[0] = (byte)GroupMessageKind.Leave;
@@ -213,11 +213,11 @@ public sealed partial class CpgNode
 
     private static GroupMessageKind KindOf(ReadOnlySpan<byte> payload) => payload.IsEmpty ? default : (GroupMessageKind)payload[0];
 
-    private static GroupStatus ToGroupStatus(SubmitStatus status) => status switch
+    private static GroupRequestStatus ToGroupStatus(SubmitStatus status) => status switch
     {
-        SubmitStatus.Accepted => GroupStatus.Accepted,
-        SubmitStatus.TooLarge => GroupStatus.TooLarge,
-        SubmitStatus.QueueFull => GroupStatus.QueueFull,
-        _ => GroupStatus.NotRunning,
+        SubmitStatus.Accepted => GroupRequestStatus.Accepted,
+        SubmitStatus.TooLarge => GroupRequestStatus.TooLarge,
+        SubmitStatus.QueueFull => GroupRequestStatus.QueueFull,
+        _ => GroupRequestStatus.NotRunning,
     };
 }

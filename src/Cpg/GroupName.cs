@@ -16,7 +16,7 @@ public static class GroupName
     public const int BytesMax = 255;
 
     /// <summary>Returns null if the name is valid, or else an error message. The message does not repeat the raw name.</summary>
-    public static string? Check(string name)
+    public static string? Validate(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
         if (name.Length == 0) return "The group name is empty. Use 1 to 255 bytes of UTF-8.";
@@ -41,7 +41,7 @@ public static class GroupName
         ArgumentNullException.ThrowIfNull(right);
         var shared = left.AsSpan().CommonPrefixLength(right);
         if (shared == left.Length || shared == right.Length) return left.Length.CompareTo(right.Length);
-        return SortKey(left[shared]).CompareTo(SortKey(right[shared]));
+        return GetSortKey(left[shared]).CompareTo(GetSortKey(right[shared]));
     }
 
     internal static bool AreSame(string name, ReadOnlySpan<byte> utf8)
@@ -81,5 +81,5 @@ public static class GroupName
         string.Create(CultureInfo.InvariantCulture, $"The group name {problem} at position {at + 1}. Remove that character.");
 
     /// <summary>Returns the sort key of a UTF-16 code unit. Surrogates sort last because they encode the highest code points.</summary>
-    private static int SortKey(char unit) => char.IsSurrogate(unit) ? unit + 0x10000 : unit;
+    private static int GetSortKey(char unit) => char.IsSurrogate(unit) ? unit + 0x10000 : unit;
 }

@@ -6,49 +6,49 @@ namespace Membership.Cpg;
 /// <summary>Error codes and messages for rejected group requests, shared by all code that serves sessions. The codes are part of the public API.</summary>
 public static class GroupRejection
 {
-    /// <summary>The error code for an invalid group name. <see cref="GroupName.Check"/> supplies the message.</summary>
-    public const string BadName = "GROUP_NAME";
+    /// <summary>The error code for an invalid group name. <see cref="GroupName.Validate"/> supplies the message.</summary>
+    public const string InvalidNameCode = "GROUP_NAME";
 
     /// <summary>The error code for a handle that the session already uses for another group.</summary>
-    public const string HandleInUse = "HANDLE_IN_USE";
+    public const string HandleInUseCode = "HANDLE_IN_USE";
 
     /// <summary>The error code for a session that has reached its maximum number of groups.</summary>
-    public const string GroupsLimit = "GROUPS_LIMIT";
+    public const string GroupLimitCode = "GROUPS_LIMIT";
 
     /// <summary>The maximum number of groups per session, including pending joins and leaves.</summary>
     public const int SessionGroupsMax = 4096;
 
-    /// <summary>Formats the message for <see cref="HandleInUse"/>.</summary>
+    /// <summary>Formats the message for <see cref="HandleInUseCode"/>.</summary>
     /// <param name="handle">The handle that the client chose.</param>
     /// <param name="group">The group that uses the handle. Its name was validated on join, so it needs no escaping.</param>
-    public static string HandleInUseMessage(uint handle, string group) =>
+    public static string FormatHandleInUseMessage(uint handle, string group) =>
         string.Create(CultureInfo.InvariantCulture, $"handle {handle} is already in use for group \"{group}\". Choose another handle.");
 
-    /// <summary>The message for <see cref="GroupsLimit"/>.</summary>
+    /// <summary>The message for <see cref="GroupLimitCode"/>.</summary>
     public static string GroupsLimitMessage { get; } =
         string.Create(CultureInfo.InvariantCulture, $"the session has reached the limit of {SessionGroupsMax} groups. Leave a group, or open another session.");
 
     /// <summary>Returns the error code for a rejected request.</summary>
-    public static string ErrorCode(GroupStatus status) => status switch
+    public static string GetErrorCode(GroupRequestStatus status) => status switch
     {
-        GroupStatus.BadName => BadName,
-        GroupStatus.AlreadyJoined => "ALREADY_JOINED",
-        GroupStatus.NotJoined => "NOT_JOINED",
-        GroupStatus.TooLarge => "MESSAGE_TOO_LARGE",
-        GroupStatus.NotRunning => "NODE_LEAVING",
-        GroupStatus.LimitReached => "MEMBERSHIPS_LIMIT",
+        GroupRequestStatus.BadName => InvalidNameCode,
+        GroupRequestStatus.AlreadyJoined => "ALREADY_JOINED",
+        GroupRequestStatus.NotJoined => "NOT_JOINED",
+        GroupRequestStatus.TooLarge => "MESSAGE_TOO_LARGE",
+        GroupRequestStatus.NotRunning => "NODE_LEAVING",
+        GroupRequestStatus.LimitReached => "MEMBERSHIPS_LIMIT",
         _ => throw new UnreachableException($"status {status} has no error code"),
     };
 
     /// <summary>Returns the error message for a rejected request: the cause and the next step.</summary>
-    public static string Message(GroupStatus status) => status switch
+    public static string GetMessage(GroupRequestStatus status) => status switch
     {
-        GroupStatus.BadName => "the group name is invalid.",
-        GroupStatus.AlreadyJoined => "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session.",
-        GroupStatus.NotJoined => "the session has not joined a group with this handle, or is leaving that group. Join the group first.",
-        GroupStatus.TooLarge => "the message is too large.",
-        GroupStatus.NotRunning => "the node is leaving the cluster. Use another node.",
-        GroupStatus.LimitReached => "this node has reached its limit of group memberships. Leave some groups, or use another node.",
+        GroupRequestStatus.BadName => "the group name is invalid.",
+        GroupRequestStatus.AlreadyJoined => "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session.",
+        GroupRequestStatus.NotJoined => "the session has not joined a group with this handle, or is leaving that group. Join the group first.",
+        GroupRequestStatus.TooLarge => "the message is too large.",
+        GroupRequestStatus.NotRunning => "the node is leaving the cluster. Use another node.",
+        GroupRequestStatus.LimitReached => "this node has reached its limit of group memberships. Leave some groups, or use another node.",
         _ => throw new UnreachableException($"status {status} has no error message"),
     };
 }

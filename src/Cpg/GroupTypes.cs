@@ -20,7 +20,7 @@ public readonly record struct GroupMember(NodeId Node, uint Pid, uint Session) :
 }
 
 /// <summary>Why the membership of a group changed (cpg(3) reasons).</summary>
-public enum GroupReason
+public enum GroupChangeReason
 {
     Join,
     Leave,
@@ -43,7 +43,7 @@ public sealed record GroupChange(
     IReadOnlyList<GroupMember> Members,
     IReadOnlyList<GroupMember> Joined,
     IReadOnlyList<GroupMember> Left,
-    GroupReason Reason,
+    GroupChangeReason Reason,
     ulong Change);
 
 /// <summary>The metadata of a delivered group message. The payload is passed separately.</summary>
@@ -55,7 +55,7 @@ public sealed record GroupChange(
 public readonly record struct GroupDelivery(string Group, GroupMember Sender, uint Slot, ViewId View, Delivery Order);
 
 /// <summary>The outcome of a local session's group request.</summary>
-public enum GroupStatus
+public enum GroupRequestStatus
 {
     Accepted,
 
@@ -82,10 +82,10 @@ public enum GroupStatus
 }
 
 /// <summary>The result of a join. The slot identifies the membership in all later calls and on the wire.</summary>
-public readonly record struct JoinResult(GroupStatus Status, uint Slot);
+public readonly record struct JoinResult(GroupRequestStatus Status, uint Slot);
 
 /// <summary>The result of a send. The counter identifies the message later in <see cref="GroupDelivery.Order"/> or <see cref="ICpgEffects.Dropped"/>.</summary>
-public readonly record struct SendResult(GroupStatus Status, ulong Counter);
+public readonly record struct SendResult(GroupRequestStatus Status, ulong Counter);
 
 /// <summary>The immutable limits of the process group service.</summary>
 public sealed record CpgOptions

@@ -20,13 +20,13 @@ internal static class GroupWire
     public const int MessageHeaderBytesMax = 1 + VarintBytesMax;
 
     /// <summary>Control messages are split at this size, so that they interleave with other nodes' traffic.</summary>
-    public const int ControlBytesMax = 32 * 1024;
+    public const int ControlMessageBytesMax = 32 * 1024;
 
     public const int VarintBytesMax = 5;
 
-    public const byte LastPart = 1;
+    public const byte LastPartFlag = 1;
 
-    private const int RingBytes = 2 + 8 + 8;
+    private const int RingIdBytes = 2 + 8 + 8;
 
     /// <summary>Writes the header that precedes a payload and returns its length.</summary>
     public static int WriteMessageHeader(Span<byte> header, uint slot)
@@ -51,7 +51,7 @@ internal static class GroupWire
         BinaryPrimitives.WriteUInt16LittleEndian(destination[length..], ring.Representative.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[(length + 2)..], ring.Sequence);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[(length + 10)..], ring.Incarnation);
-        return length + RingBytes;
+        return length + RingIdBytes;
     }
 }
 
@@ -87,7 +87,7 @@ internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
             return value;
         }
 
-        Fail();
+        MarkFailed();
         return 0;
     }
 
@@ -95,7 +95,7 @@ internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
     {
         if (HasFailed || Remaining.Length < count)
         {
-            Fail();
+            MarkFailed();
             return default;
         }
 
@@ -114,7 +114,7 @@ internal ref struct GroupMessageReader(ReadOnlySpan<byte> bytes)
             BinaryPrimitives.ReadUInt64LittleEndian(read[10..]));
     }
 
-    private void Fail()
+    private void MarkFailed()
     {
         HasFailed = true;
         Remaining = default;

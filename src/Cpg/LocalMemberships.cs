@@ -26,7 +26,7 @@ internal sealed class LocalMemberships(int max)
     /// <summary>True if the membership limit is reached or this incarnation has used up all slot numbers.</summary>
     public bool IsFull => _bySlot.Count >= max || _lastSlot == uint.MaxValue;
 
-    public bool Has(uint session, string group) => _byName.ContainsKey((session, group));
+    public bool Contains(uint session, string group) => _byName.ContainsKey((session, group));
 
     public bool TryGet(uint slot, [NotNullWhen(true)] out LocalMembership? membership) => _bySlot.TryGetValue(slot, out membership);
 
@@ -52,7 +52,7 @@ internal sealed class LocalMemberships(int max)
     }
 
     /// <summary>Marks all of a session's memberships as leaving and returns the newly marked slots in ascending order.</summary>
-    public uint[] EndSession(uint session)
+    public uint[] MarkSessionLeaving(uint session)
     {
         if (!_bySession.TryGetValue(session, out var slots)) return [];
         uint[] ended = [.. slots.Where(slot => !_bySlot[slot].IsLeaving).Order()];

@@ -24,9 +24,9 @@ namespace Membership.Daemon;
 internal sealed class AdminApi(
     RingHost host,
     CurrentConfiguration configuration,
-    RingRecords records,
-    ProtoQuorum protoQuorum,
-    ConfigurationReload reload,
+    RingEventStores records,
+    QuorumProtoMapper protoQuorum,
+    ConfigurationReloader reload,
     Action leave,
     Func<ServerCallContext, string, Proto.WhoAmIResponse> whoAmI,
     TimeProvider time) : Proto.AdminService.AdminServiceBase, IDaemonModule
@@ -36,7 +36,7 @@ internal sealed class AdminApi(
     /// <summary>The timeout for a vote change, after which its outcome is reported as unknown. The call's own deadline may be shorter.</summary>
     public static readonly TimeSpan VoteChangeTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ProtoConfiguration _protoConfiguration = new(configuration, records.Views, reload);
+    private readonly ConfigurationProtoMapper _protoConfiguration = new(configuration, records.Views, reload);
 
     /// <summary>How long to wait for all members to reload their configuration files.</summary>
     private static readonly TimeSpan ClusterReloadTimeout = TimeSpan.FromSeconds(5);
@@ -49,8 +49,8 @@ internal sealed class AdminApi(
 
     public override async Task<Proto.SetExpectedVotesResponse> SetExpectedVotes(Proto.SetExpectedVotesRequest request, ServerCallContext context)
     {
-        if (request.Votes == 0) throw ApiErrors.Invalid("EXPECTED_VOTES", "expected votes must be at least 1, but 0 was given. Specify the total votes of all nodes in the cluster.");
-        await ChangeQuorumAsync(new QuorumChange.SetExpected(request.Votes), context.CancellationToken);
+        if (request.Votes == 0) throw ApiErrors.InvalidArgument("EXPECTED_VOTES", "expected votes must be at least 1, but 0 was given. Specify the total votes of all nodes in the cluster.");
+        await ChangeQuorumAsync(new QuorumChange.SetExpectedVotes(request.Votes), context.CancellationToken);
         return new Proto.SetExpectedVotesResponse { VotesNeeded = records.QuorumStates.Current?.State.Needed ?? 0 };
     }
 
@@ -99,7 +99,7 @@ internal sealed class AdminApi(
             {
                 var (files, members) = await host.QueryAsync(static ring => (ring.Node.Configuration.Files, ring.Node.View?.Members.Count), linked.Token);
                 if (files.Count(file => file.ReloadRequestId == requestId) >= Math.Max(files.Count, 1) || members is null) return;
-                await records.Configurations.WaitAsync(revision, linked.Token);
+                await records.Configurations.WaitForNewerRevisionAsync(revision, linked.Token);
             }
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -117,7 +117,7 @@ internal sealed class AdminApi(
         {
             await host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, change, tag, loop), cancellationToken).WithStoppedAsRpcError();
             var ended = await Task.WhenAny(done, host.Completion).WaitAsync(VoteChangeTimeout, time, cancellationToken);
-            if (ended != done) throw ApiErrors.Stopped("this node left the cluster before the change was decided. Check the current state on another node.");
+            if (ended != done) throw ApiErrors.DaemonStopped("this node left the cluster before the change was decided. Check the current state on another node.");
             if (await done is { } refused)
                 throw RichError.Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.Format(refused)}. Nothing was changed.").ToException();
         }

@@ -25,44 +25,44 @@ namespace Membership.Daemon;
 /// <remarks>To add a module, create it here and add it to <see cref="All"/>. Nothing runs until <see cref="DaemonProcess"/> starts it.</remarks>
 internal sealed class DaemonModules
 {
-    private readonly DaemonParts _parts;
+    private readonly DaemonModuleDependencies _parts;
     private readonly MembershipApi _membership;
     private readonly GroupApi _groups;
 
     /// <param name="fastPath">The listener of the local fast-path socket, or null if there is none.</param>
     /// <param name="leaving">Cancelled when the daemon begins to shut down.</param>
-    public DaemonModules(DaemonParts parts, FastPathListener? fastPath, CancellationToken leaving)
+    public DaemonModules(DaemonModuleDependencies parts, FastPathListener? fastPath, CancellationToken leaving)
     {
         _parts = parts;
-        var (node, records, resources) = (parts.Node, parts.Records, parts.Resources);
+        var (node, records, resources) = (parts.DaemonContext, parts.RingRecords, parts.ResourceFeed);
         var slowClients = new SlowClientLog(Logger, TimeProvider.System);
-        var reload = new ConfigurationReload(Host, Startup, Self.Name, parts.Keys, Current, reloaded =>
+        var reload = new ConfigurationReloader(RingHost, StartupConfiguration, Self.Name, parts.Keys, CurrentConfiguration, reloaded =>
         {
             if (reloaded.Installed is { } installed) ReportKeysReloaded(reloaded.InUse, installed);
-            parts.Access.Reload(reloaded.File);
+            parts.Access.ApplyReloadedFile(reloaded.LastValidFile);
         });
         var problems = CreateProblemMonitor(reload);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
-        var operations = new ResourceOperations(Host, resources, TimeProvider.System);
+        var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
         var whatIf = new WhatIfApi(node, resources);
-        var history = new HistoryModule(parts.History, parts.HistoryFile, resources.States, ReadDecisionLogAsync);
+        var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, resources.StateHistory, ReadDecisionLogAsync);
 
         TelemetrySource = CreateTelemetrySource(problems);
-        WebPage = CreateWebPage(whatIf, history, leaving);
+        WebPageRequestHandler = CreateWebPage(whatIf, history, leaving);
         All =
         [
-            new LockModule(node, parts.Locks, new SessionNames(() => reload.Keys), fastPath),
-            new ResourceModule(node, Startup, resources, operations, CreateKeeperSession()),
+            new LockModule(node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys), fastPath),
+            new ResourceModule(node, StartupConfiguration, resources, operations, CreateKeeperSession()),
             new FencingModule(node, resources, operations),
             _membership,
-            new QuorumApi(Host, records.QuorumStates, node.QuorumFormatter, Incarnation),
+            new QuorumApi(RingHost, records.QuorumStates, node.QuorumFormatter, Incarnation),
             _groups,
             problems,
             whatIf,
             CreateReconfigurationModule(reload),
-            new AdminApi(Host, Current, records, node.QuorumFormatter, reload, () => parts.RequestStop("an operator's request"), parts.Access.Control.Describe, TimeProvider.System),
-            new FaultApi(Host, Current, parts.CommandLine.AllowFaultInjection),
+            new AdminApi(RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
+            new FaultInjectionApi(RingHost, CurrentConfiguration, parts.CommandLine.AllowFaultInjection),
             new ServiceManagerNotifier(parts.ServiceManager, node, records.Views),
             history,
             parts.Access,
@@ -78,95 +78,95 @@ internal sealed class DaemonModules
     public TelemetrySource TelemetrySource { get; }
 
     /// <summary>The request handler of the web page, or null if <c>api.page_shows</c> disables the page.</summary>
-    public Func<HttpContext, Task<bool>>? WebPage { get; }
+    public Func<HttpContext, Task<bool>>? WebPageRequestHandler { get; }
 
-    private RingHost Host => _parts.Node.Host;
+    private RingHost RingHost => _parts.DaemonContext.Host;
 
-    private NodeConfiguration Self => _parts.Node.Identity.Self;
+    private NodeConfiguration Self => _parts.DaemonContext.Identity.Self;
 
-    private CurrentConfiguration Current => _parts.Node.Current;
+    private CurrentConfiguration CurrentConfiguration => _parts.DaemonContext.CurrentConfiguration;
 
-    private ClusterConfiguration Startup => _parts.StartupConfiguration;
+    private ClusterConfiguration StartupConfiguration => _parts.StartupConfiguration;
 
-    private ulong Incarnation => _parts.Node.Identity.Incarnation.Short;
+    private ulong Incarnation => _parts.DaemonContext.Identity.Incarnation.ShortId;
 
-    private ILogger Logger => _parts.Node.Logger;
+    private ILogger Logger => _parts.DaemonContext.Logger;
 
     private MembershipApi CreateMembershipApi(ProblemMonitor problems, SlowClientLog slowClients, CancellationToken leaving)
     {
-        var (records, views) = (_parts.Records, new ProtoViews(Current));
-        var status = new StatusResponseBuilder(_parts.Node.Identity, views, _parts.Node.QuorumFormatter);
-        return new MembershipApi(Host, records.Deliveries, records.Views, records.QuorumStates, records.Receipts, problems.GetStatusAsync, status, views, Startup.Ring.MessageBytesMax, Incarnation, slowClients, leaving);
+        var (records, views) = (_parts.RingRecords, new ViewProtoMapper(CurrentConfiguration));
+        var status = new StatusResponseBuilder(_parts.DaemonContext.Identity, views, _parts.DaemonContext.QuorumFormatter);
+        return new MembershipApi(RingHost, records.Deliveries, records.Views, records.QuorumStates, records.Receipts, problems.GetStatusAsync, status, views, StartupConfiguration.Ring.MessageBytesMax, Incarnation, slowClients, leaving);
     }
 
     private GroupApi CreateGroupApi(SlowClientLog slowClients, FastPathListener? fastPath, CancellationToken leaving)
     {
-        var records = _parts.Records;
-        var bytesMax = Math.Min(Startup.Ring.MessageBytesMax, ClusterConfiguration.GroupOptions(Self.Id).MessageBytesMax);
-        var services = new GroupServices(Self.Id, Incarnation, Host, records.Groups, _parts.GroupLog, records.Receipts, bytesMax, TimeProvider.System, slowClients) { FastPath = fastPath };
+        var records = _parts.RingRecords;
+        var bytesMax = Math.Min(StartupConfiguration.Ring.MessageBytesMax, ClusterConfiguration.CreateGroupOptions(Self.Id).MessageBytesMax);
+        var services = new GroupClientDependencies(Self.Id, Incarnation, RingHost, records.Groups, _parts.GroupLog, records.Receipts, bytesMax, TimeProvider.System, slowClients) { FastPath = fastPath };
         return new GroupApi(services, leaving);
     }
 
-    private ReconfigurationModule CreateReconfigurationModule(ConfigurationReload reload)
+    private ReconfigurationModule CreateReconfigurationModule(ConfigurationReloader reload)
     {
-        var follower = new ConfigurationFollower(Host, Startup, Self, Current, reload, _parts.ConfigurationSignals, OnCommitted, Logger);
+        var follower = new CommittedConfigurationApplier(RingHost, StartupConfiguration, Self, CurrentConfiguration, reload, _parts.ConfigurationSignals, OnCommitted, Logger);
         return new ReconfigurationModule(new ReloadLoop(_parts.ConfigurationSignals, reload, Logger), follower);
 
         void OnCommitted(ClusterConfiguration committed)
         {
-            _parts.Witness.Follow(committed);
-            _parts.History.RecordActiveConfiguration(committed);
+            _parts.Witness.ApplyConfiguration(committed);
+            _parts.HistoryRecorder.RecordActiveConfiguration(committed);
         }
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReload reload)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload)
     {
-        var (node, records) = (_parts.Node, _parts.Records);
-        var ring = new RingSnapshotSource<RingSnapshot>(cancel => Host.QueryAsync(loop => RingSnapshot.Capture(loop, records.States, _parts.RingMetrics, Current.Value), cancel), TimeProvider.System);
+        var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
+        var ring = new RingSnapshotSource<RingSnapshot>(cancel => RingHost.QueryAsync(loop => RingSnapshot.Capture(loop, records.States, _parts.RingMetrics, CurrentConfiguration.Value), cancel), TimeProvider.System);
         var hidden = new HiddenProblemsFile(node.StateDirectory, node.Counters.RecordDiskError);
         _parts.Problems.RestoreHidden(hidden.Read());
-        var inspector = new HostInspector(Startup.File, node.StateDirectory, TimeProvider.System);
-        var facts = new ProblemFactsCollector(Self, Current, ring, records.QuorumStates, _parts.Resources, SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection);
-        return new ProblemMonitor(Host, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash);
+        var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
+        var facts = new ProblemFactsCollector(Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection);
+        return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash);
     }
 
     private KeeperSession? CreateKeeperSession()
     {
-        if (!Startup.NeedsKeeper) return null;
-        var launcher = _parts.ServiceManager.IsPresent ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
-        return new KeeperSession(_parts.KeeperDirectory, Self.Name, Self.Id, ProtoViews.FormatIncarnationId(Incarnation), Host, _parts.Resources, () => Current.Value.Find(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System);
+        if (!StartupConfiguration.NeedsKeeper) return null;
+        var launcher = _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
+        return new KeeperSession(_parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed, () => CurrentConfiguration.Value.Find(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System);
     }
 
     private TelemetrySource CreateTelemetrySource(ProblemMonitor problems)
     {
-        var (states, groups) = (_parts.Records.States, Startup.Telemetry.Groups);
-        var ring = new RingSnapshotSource<RingSample>(cancel => Host.QueryAsync(loop => RingSample.Capture(loop, states, Current.Value, _parts.RingMetrics, groups), cancel), TimeProvider.System);
-        return new TelemetrySource(_parts.Node.Identity, ring, SampleProcess, async cancel => (await problems.GetStatusAsync(cancel)).Problems);
+        var (states, groups) = (_parts.RingRecords.States, StartupConfiguration.Telemetry.Groups);
+        var ring = new RingSnapshotSource<RingTelemetrySnapshot>(cancel => RingHost.QueryAsync(loop => RingTelemetrySnapshot.Capture(loop, states, CurrentConfiguration.Value, _parts.RingMetrics, groups), cancel), TimeProvider.System);
+        return new TelemetrySource(_parts.DaemonContext.Identity, ring, SampleProcess, async cancel => (await problems.GetStatusAsync(cancel)).Problems);
     }
 
     private Func<HttpContext, Task<bool>>? CreateWebPage(WhatIfApi whatIf, HistoryModule history, CancellationToken leaving)
     {
-        if (Startup.Api.PageShows == PageShows.Nothing) return null;
-        var json = new PageSerializer(Startup.Api.PageShows == PageShows.Reasons);
-        var source = new PageSnapshotSource(_parts.Node, _membership.BuildStatusAsync, _parts.Resources, json, () => _parts.Problems.ChangeCount);
-        return new WebPageHandler(source, whatIf, history, json, Current, leaving).TryHandleAsync;
+        if (StartupConfiguration.Api.PageDetailLevel == PageDetailLevel.Nothing) return null;
+        var json = new WebPageJsonSerializer(StartupConfiguration.Api.PageDetailLevel == PageDetailLevel.Reasons);
+        var source = new PageSnapshotSource(_parts.DaemonContext, _membership.BuildStatusAsync, _parts.ResourceFeed, json, () => _parts.Problems.ChangeCount);
+        return new WebPageHandler(source, whatIf, history, json, CurrentConfiguration, leaving).TryHandleAsync;
     }
 
-    private Task<DecisionFile> ReadDecisionLogAsync(CancellationToken cancellationToken) =>
-        Host.QueryAsync(ring => DecisionFile.Create(Self.Id, _parts.Decisions.Steps, _parts.Decisions.IsCut, ring.Now, TimeProvider.System.GetUtcNow()), cancellationToken);
+    private Task<DecisionLogFile> ReadDecisionLogAsync(CancellationToken cancellationToken) =>
+        RingHost.QueryAsync(ring => DecisionLogFile.Create(Self.Id, _parts.DecisionLog.Steps, _parts.DecisionLog.IsCut, ring.Now, TimeProvider.System.GetUtcNow()), cancellationToken);
 
-    private ProcessSample SampleProcess()
+    private ProcessMetricsSnapshot SampleProcess()
     {
         // Both APIs report slow clients to the same log, so the time since the last one is the same in both.
-        var (ring, groups) = (_membership.Clients, _groups.Clients);
+        var (ring, groups) = (_membership.StreamStats, _groups.ClientStats);
         var clients = new ClientStreamStats(ring.Connected + groups.Connected, ring.QueuedBytes + groups.QueuedBytes, ring.Closed + groups.Closed, ring.DisconnectedAsSlow + groups.DisconnectedAsSlow, ring.SinceSlowDisconnect);
         var gauges = new DaemonGauges(clients, _parts.Access.CertificateTimeRemaining, _parts.Witness.GetState()?.Granted);
-        return ProcessSample.Capture(_parts.Node.Counters, Startup.KeyFile, _parts.Node.StateDirectory, gauges);
+        return ProcessMetricsSnapshot.Capture(_parts.DaemonContext.Counters, StartupConfiguration.KeyFile, _parts.DaemonContext.StateDirectory, gauges);
     }
 
     private void ReportKeysReloaded(IReadOnlyList<ClusterKey> inUse, IReadOnlyList<ClusterKey> installed)
     {
-        _parts.Node.Counters.SetKeys(inUse);
-        Log.KeysReloaded(Logger, installed.Count, Startup.KeyFile, installed.Single(static key => key.Active).Id);
+        _parts.DaemonContext.Counters.SetKeys(inUse);
+        Log.KeysReloaded(Logger, installed.Count, StartupConfiguration.KeyFile, installed.Single(static key => key.Active).Id);
     }
 }

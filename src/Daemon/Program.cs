@@ -9,7 +9,7 @@ try
     var line = CommandLine.Parse(args);
     if (line.ShowHelp)
     {
-        Console.Out.Write(CommandLine.Help);
+        Console.Out.Write(CommandLine.HelpText);
         return ExitCode.Ok;
     }
     if (line.ShowVersion)
@@ -17,15 +17,15 @@ try
         Console.Out.WriteLine($"membershipd {DaemonVersion.Text}");
         return ExitCode.Ok;
     }
-    if (line.Replay is { } file) return ReplayProgram.Run(file, Console.Out);
-    if (line.Witness) return line.CheckConfig ? WitnessProcess.Check(line, Console.Out) : await WitnessProcess.RunAsync(line);
+    if (line.ReplayFile is { } file) return DecisionReplayProgram.Run(file, Console.Out);
+    if (line.RunAsWitness) return line.CheckConfig ? WitnessProcess.ValidateConfiguration(line, Console.Out) : await WitnessProcess.RunAsync(line);
     return line.CheckConfig ? await ConfigurationCheck.RunAsync(line, Console.Out, Console.Error) : await DaemonProcess.RunAsync(line);
 }
-catch (StartException startError)
+catch (DaemonStartException startError)
 {
     Console.Error.WriteLine(startError.Message);
     // `systemctl status` shows this text in its first lines, even when the log is not available.
-    ServiceManager.FromEnvironment(static (_, why) => Console.Error.WriteLine($"cannot notify the service manager: {why}"))
+    SystemdNotifier.FromEnvironment(static (_, why) => Console.Error.WriteLine($"cannot notify the service manager: {why}"))
         .NotifyStatus($"failed to start: {startError.Message.Split('\n')[0]}");
     return startError.ExitCode;
 }

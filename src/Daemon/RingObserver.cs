@@ -17,7 +17,7 @@ namespace Membership.Daemon;
 
 /// <summary>Routes the node's events to the components that store or act on them: the delivery log, view history, receipts, node states, log and feeds. Called on the ring thread.</summary>
 internal sealed class RingObserver(
-    NodeId self, ulong incarnation, RingRecords records, Action<RingEvent> logLine, WitnessFeed? witness = null, ResourceFeed? resources = null, LockEventRouter? locks = null, ConfigurationSignals? configuration = null,
+    NodeId self, ulong incarnation, RingEventStores records, Action<RingEvent> logLine, WitnessReportSource? witness = null, ResourceOutputRouter? resources = null, LockEventRouter? locks = null, ConfigurationSignals? configuration = null,
     ProblemRegistry? problems = null) : IRingObserver
 {
     /// <summary>The ring metrics that this observer collects for telemetry.</summary>
@@ -26,36 +26,36 @@ internal sealed class RingObserver(
     private readonly List<ulong> _completedOperations = [];   // completed operations whose callers have not been notified yet
     private readonly WakeupBatch _wakeups = new();
     private Instant _now;
-    private long _time;   // _now expressed as CLOCK_MONOTONIC nanoseconds
+    private long _nowMonotonicNanoseconds;   // _now expressed as CLOCK_MONOTONIC nanoseconds
     private bool _viewInstalled;
     private bool _quorumChanged;
     private bool _configurationChanged;
     private FailoverState? _unpublishedResources;   // the latest resource state, if it has not been published yet
 
-    public void SetTime(Instant now, long time) => (_now, _time) = (now, time);
+    public void SetTime(Instant now, long time) => (_now, _nowMonotonicNanoseconds) = (now, time);
 
     public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        records.Deliveries.Append(delivery, payload, _time);
+        records.Deliveries.Append(delivery, payload, _nowMonotonicNanoseconds);
         var isOwn = delivery.Sender == self && delivery.SenderIncarnation == incarnation;
-        if (isOwn) records.Receipts.OnDelivered(delivery, _time);
-        Metrics.RecordDelivered(delivery, isOwn, _now);
+        if (isOwn) records.Receipts.OnDelivered(delivery, _nowMonotonicNanoseconds);
+        Metrics.RecordMessageDelivered(delivery, isOwn, _now);
     }
 
-    public void OnMessageAccepted(ulong counter) => Metrics.RecordAccepted(counter, _now);
+    public void OnMessageAccepted(ulong counter) => Metrics.RecordMessageAccepted(counter, _now);
 
-    public void OnTokenVisited(TimeSpan duration, TotemCounters counters) => Metrics.RecordTokenVisit(duration, counters.Rotations, counters.RotationNanoseconds);
+    public void OnTokenVisited(TimeSpan duration, TotemCounters counters) => Metrics.RecordTokenVisit(duration, counters.MeasuredRotations, counters.LastRotationNanoseconds);
 
-    public void OnInputMeasured(string input, TimeSpan cpuTime, Instant now) => Metrics.Inputs.Add(input, cpuTime, now);
+    public void OnInputMeasured(string input, TimeSpan cpuTime, Instant now) => Metrics.Inputs.RecordCpuTime(input, cpuTime, now);
 
     public void InstallView(View view)
     {
-        var installed = records.Views.Add(view, records.Deliveries.NextPosition, _time);
-        records.Deliveries.AppendView(installed.Revision, _time);
-        if (!view.Transitional) records.States.OnViewInstalled(view, _now);
+        var installed = records.Views.Add(view, records.Deliveries.NextPosition, _nowMonotonicNanoseconds);
+        records.Deliveries.AppendView(installed.Revision, _nowMonotonicNanoseconds);
+        if (!view.IsTransitional) records.States.OnViewInstalled(view, _now);
         witness?.InstallView(view);
-        if (!view.Transitional) resources?.ConfirmedDown?.Remove([.. view.Members.Select(static member => member.Node)]);
-        if (!view.Transitional) problems?.SetMembers([.. view.Members.Select(static member => member.Node)]);
+        if (!view.IsTransitional) resources?.ConfirmedDownStore?.Remove([.. view.Members.Select(static member => member.Node)]);
+        if (!view.IsTransitional) problems?.SetMembers([.. view.Members.Select(static member => member.Node)]);
         configuration?.NotifyChanged();
         _viewInstalled = true;
         Metrics.RecordViewInstalled(view, _now);
@@ -64,7 +64,7 @@ internal sealed class RingObserver(
 
     public void QuorumChanged(QuorumState state)
     {
-        records.QuorumStates.Add(state, _time, _time - _now.Nanoseconds);
+        records.QuorumStates.Add(state, _nowMonotonicNanoseconds, _nowMonotonicNanoseconds - _now.Nanoseconds);
         _quorumChanged = true;
         witness?.QuorumChanged(state);
         problems?.NotifyChanged();
@@ -86,21 +86,21 @@ internal sealed class RingObserver(
 
     public void GroupChanged(GroupChange change)
     {
-        records.Groups.OnMembershipChanged(change, _time);
+        records.Groups.OnMembershipChanged(change, _nowMonotonicNanoseconds);
         Metrics.RecordGroupChange(change);
     }
 
     public void GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
-        records.Groups.OnMessage(message, payload, _time);
+        records.Groups.OnMessage(message, payload, _nowMonotonicNanoseconds);
         var isOwn = message.Order.Sender == self && message.Order.SenderIncarnation == incarnation;
-        if (isOwn) records.Receipts.OnDelivered(message.Order, _time);
-        Metrics.RecordDelivered(message.Order, isOwn, _now);
+        if (isOwn) records.Receipts.OnDelivered(message.Order, _nowMonotonicNanoseconds);
+        Metrics.RecordMessageDelivered(message.Order, isOwn, _now);
     }
 
-    public void GroupDropped(ulong counter) => records.Receipts.OnDropped(counter, _time);
+    public void GroupMessageDropped(ulong counter) => records.Receipts.OnDropped(counter, _nowMonotonicNanoseconds);
 
-    public void MessageFailed(ulong counter) => records.Receipts.OnNeverOrdered(counter, _time);
+    public void MessageFailed(ulong counter) => records.Receipts.OnNeverOrdered(counter, _nowMonotonicNanoseconds);
 
     public void EraBegan(ulong era) => witness?.OnEraStarted(era);
 
@@ -108,24 +108,24 @@ internal sealed class RingObserver(
     {
         _unpublishedResources = state;
         problems?.NotifyChanged();
-        if (state.IsPrimary) resources?.ConfirmedDown?.Save(state.Confirmed);
+        if (state.IsPrimary) resources?.ConfirmedDownStore?.Save(state.Confirmed);
         resources?.AnnounceAddressesIfNewEra(state);
         Metrics.Resources.OnStateChanged(state, _now);
     }
 
-    public void StartResource(ResourceSpec spec, ulong hold) => resources?.Start(spec, hold);
+    public void StartResource(ResourceSpec spec, ulong hold) => resources?.EnqueueResourceStart(spec, hold);
 
-    public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.Stop(name, hold, within);
+    public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.EnqueueResourceStop(name, hold, within);
 
     public void RunFencingAction(PowerOrder order) => resources?.EnqueueFenceTask(order);
 
     public void KeeperKnown() => resources?.StartExtendingLease();
 
-    public void LeaseRenewed(Instant until) => resources?.LeaseRenewed(until.Nanoseconds + _time - _now.Nanoseconds);
+    public void LeaseRenewed(Instant until) => resources?.RecordLeaseRenewal(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
 
-    public void OnLockEvent(in LockEvent lockEvent) => locks?.Notify(lockEvent, _wakeups);
+    public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
-    public void ReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
+    public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
 
     public void OperationDone(ulong number) => _completedOperations.Add(number);
 
@@ -142,16 +142,16 @@ internal sealed class RingObserver(
 
     public void OnBatchEnd()
     {
-        records.Receipts.Now = _time;
+        records.Receipts.Now = _nowMonotonicNanoseconds;
         records.Groups.OnBatchEnd(_wakeups);     // before the receipts, so that a session woken for a receipt also sees its events
         records.Receipts.OnBatchEnd(_wakeups);
         records.Deliveries.Publish();
-        if (_viewInstalled) records.Views.Publish();
-        if (_quorumChanged) records.QuorumStates.Publish();
-        if (_configurationChanged) records.Configurations.Publish();
+        if (_viewInstalled) records.Views.WakeWaiters();
+        if (_quorumChanged) records.QuorumStates.WakeWaiters();
+        if (_configurationChanged) records.Configurations.WakeWaiters();
         (_viewInstalled, _quorumChanged, _configurationChanged) = (false, false, false);
         PublishResources();
-        _wakeups.Flush();
+        _wakeups.WakeDeferred();
     }
 
     /// <summary>Publishes the resource state, then completes the finished operations. In this order, a caller whose operation has completed always sees its effect.</summary>
@@ -160,27 +160,27 @@ internal sealed class RingObserver(
         if (resources is null) return;
         if (_unpublishedResources is { } state)
         {
-            resources.States.Add(state, _time);
-            resources.States.Publish();
+            resources.StateHistory.Add(state, _nowMonotonicNanoseconds);
+            resources.StateHistory.WakeWaiters();
             _unpublishedResources = null;
         }
 
-        foreach (var number in _completedOperations) resources.Operations.Complete(number, null);
+        foreach (var number in _completedOperations) resources.PendingOperations.Complete(number, null);
         _completedOperations.Clear();
     }
 
     public TimeSpan GetBackpressurePause(TimeSpan max)
     {
-        var time = max * Math.Max(records.Groups.ComputeBackpressure(_now), records.Deliveries.Backpressure.ComputePressure(_now));
+        var time = max * Math.Max(records.Groups.ComputeBackpressure(_now), records.Deliveries.Backpressure.ComputePauseFraction(_now));
         Metrics.RecordBackpressurePause(time);
         return time;
     }
 
     public void Left()
     {
-        records.Receipts.OnNodeLeft(_time);
+        records.Receipts.OnNodeLeft(_nowMonotonicNanoseconds);
         OnBatchEnd();
-        records.Deliveries.End();
-        records.Groups.End();
+        records.Deliveries.MarkComplete();
+        records.Groups.EndLog();
     }
 }

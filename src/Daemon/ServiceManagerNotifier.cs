@@ -9,13 +9,13 @@ namespace Membership.Daemon;
 /// <param name="manager">The service manager to notify.</param>
 /// <param name="node">The local node.</param>
 /// <param name="views">The history of recent views.</param>
-internal sealed class ServiceManagerNotifier(ServiceManager manager, DaemonContext node, ViewHistory views) : IDaemonModule
+internal sealed class ServiceManagerNotifier(SystemdNotifier manager, DaemonContext node, ViewHistory views) : IDaemonModule
 {
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => [FeedWatchdogAsync(cancellationToken), ReportViewsAsync(cancellationToken)];
 
     private async Task FeedWatchdogAsync(CancellationToken cancellationToken)
     {
-        if (manager.WatchdogInterval is not { } interval) return;
+        if (manager.WatchdogFeedInterval is not { } interval) return;
         var lastResponse = Stopwatch.GetTimestamp();
         using var timer = new PeriodicTimer(interval / 2);
         try
@@ -46,9 +46,9 @@ internal sealed class ServiceManagerNotifier(ServiceManager manager, DaemonConte
         {
             for (ulong revision = 0; ; revision = views.LastRevision)
             {
-                await views.WaitAsync(revision, cancellationToken);
-                if (views.LastRegular is { } installed)
-                    manager.NotifyStatus($"node {node.Identity.Self.Name} of {node.Current.Value.Cluster}: view {installed.View.Number} with {installed.View.Members.Count} of {node.Current.Value.Nodes.Count} nodes");
+                await views.WaitForNewerRevisionAsync(revision, cancellationToken);
+                if (views.LastRegularView is { } installed)
+                    manager.NotifyStatus($"node {node.Identity.Self.Name} of {node.CurrentConfiguration.Value.ClusterName}: view {installed.View.Number} with {installed.View.Members.Count} of {node.CurrentConfiguration.Value.Nodes.Count} nodes");
             }
         }
         catch (OperationCanceledException)

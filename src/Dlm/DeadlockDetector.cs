@@ -13,16 +13,16 @@ internal sealed class DeadlockDetector
     private const int QuickCheckLocksMax = 2 * LockOperation.BatchLocksMax;
 
     private readonly Dictionary<LockEntry, LockEntry?> _predecessors = [];     // each waiting entry visited, with its predecessor on the path
-    private readonly HashSet<AdditionalLocks> _expanded = [];                    // work units whose waiting entries have all been visited
-    private readonly Dictionary<AdditionalLocks, List<LockEntry>> _waits = [];   // each work unit's waiting entries at its first visit
+    private readonly HashSet<AdditionalWorkUnitLocks> _expandedWorkUnits = [];                    // work units whose waiting entries have all been visited
+    private readonly Dictionary<AdditionalWorkUnitLocks, List<LockEntry>> _waitingEntriesByWorkUnit = [];   // each work unit's waiting entries at its first visit
     private readonly Queue<LockEntry> _frontier = new();
     private readonly List<LockEntry> _visitedThisSearch = [];                      // visited by the current search
-    private readonly List<AdditionalLocks> _expandedThisSearch = [];
+    private readonly List<AdditionalWorkUnitLocks> _expandedThisSearch = [];
     private readonly HashSet<LockQueue> _uncontendedQueues = [];                       // locks on which the target has an entry that nobody waits for
     private Dictionary<LockEntry, (int Compared, int All)> _checkedWaiters = [];    // per waiter: the modes already checked against it and those ahead of it, and the modes that they request
     private Dictionary<LockQueue, (int Compared, LockEntry? Except)> _checkedHolders = [];
     private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Path, int From)> _pathsToTarget = [];   // work units known to wait for the target, each with its path
-    private (LockOwner? Owner, ulong Work) _target;
+    private (LockOwner? Owner, ulong Work) _targetWorkUnit;
     private bool _hasNoWaiters;
     private bool _hasSearchedAllWaits;
 
@@ -30,16 +30,16 @@ internal sealed class DeadlockDetector
     public uint ProtocolVersion { get; set; }
 
     /// <summary>The number of lock entries visited so far, as a measure of cost.</summary>
-    public long Steps { get; private set; }
+    public long VisitedEntryCount { get; private set; }
 
     /// <summary>Clears the cached results, which are valid for one operation only.</summary>
     public void Reset()
     {
-        if (_target.Owner is null) return;
-        _target = default;
+        if (_targetWorkUnit.Owner is null) return;
+        _targetWorkUnit = default;
         _predecessors.Clear();
-        _expanded.Clear();
-        _waits.Clear();
+        _expandedWorkUnits.Clear();
+        _waitingEntriesByWorkUnit.Clear();
         _uncontendedQueues.Clear();
         _pathsToTarget.Clear();
         ClearQueueCaches();
@@ -48,12 +48,12 @@ internal sealed class DeadlockDetector
     /// <summary>Returns the cycle that this entry created for its work unit, or null if there is none. Of several cycles, returns the one through the work unit's oldest waiting entry.</summary>
     public DeadlockCycle? FindCycle(LockEntry cause)
     {
-        var isNew = _target != (cause.Owner, cause.WorkUnit);
+        var isNew = _targetWorkUnit != (cause.Owner, cause.WorkUnit);
         if (isNew) SetTarget(cause);
-        if (HasNoWaiters(cause, isNew) || HoldsNothing(cause)) return null;   // the work unit has no lock that others wait for
+        if (HasNoWaiters(cause, isNew) || WorkUnitHoldsNothing(cause)) return null;   // the work unit has no lock that others wait for
         _checkedHolders.Remove(cause.Queue);   // the work unit may have acquired another lock with this name since the last search
         if (FindCachedPath(cause) is { } known) return DeadlockCycle.FromPath(known);
-        foreach (var wait in _hasSearchedAllWaits ? [cause] : WaitsOf(cause))
+        foreach (var wait in _hasSearchedAllWaits ? [cause] : GetWaitingEntries(cause))
         {
             if (SearchFrom(wait) is not { } path) continue;
             for (var index = 1; index < path.Count && wait.WorkUnit == cause.WorkUnit; index++) _pathsToTarget.TryAdd((path[index].Owner, path[index].WorkUnit), (path, index));
@@ -71,48 +71,48 @@ internal sealed class DeadlockDetector
     public IEnumerable<DeadlockCycle> FindAllCycles(LockEntry cause)
     {
         SetTarget(cause);
-        if (HoldsNothing(cause) || HasNoWaiters(cause, isNew: true)) yield break;
-        foreach (var wait in WaitsOf(cause).OrderBy(static wait => wait.Request).ToList())
+        if (WorkUnitHoldsNothing(cause) || HasNoWaiters(cause, isNew: true)) yield break;
+        foreach (var wait in GetWaitingEntries(cause).OrderBy(static wait => wait.RequestNumber).ToList())
         {
-            if (wait.Wanted is not null && SearchFrom(wait) is { } path) yield return DeadlockCycle.FromPath(path);
+            if (wait.WantedMode is not null && SearchFrom(wait) is { } path) yield return DeadlockCycle.FromPath(path);
         }
     }
 
     /// <summary>Returns true if the entry is the first lock of its work unit and not granted, so the work unit holds nothing. A request resent after a view change may already have further locks; protocol version 0 ignores those.</summary>
-    private bool HoldsNothing(LockEntry cause) => cause is { Held: null, FirstRequestOfWorkUnit: 0 } && (ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
+    private bool WorkUnitHoldsNothing(LockEntry cause) => cause is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && (ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
 
     /// <summary>Returns the waiting entries of an entry's work unit, oldest first.</summary>
-    private static IEnumerable<LockEntry> WaitsOf(LockEntry entry) => entry.Owner.LocksOf(entry.WorkUnit).Where(static one => one.Wanted is not null);
+    private static IEnumerable<LockEntry> GetWaitingEntries(LockEntry entry) => entry.Owner.GetWorkUnitLocks(entry.WorkUnit).Where(static one => one.WantedMode is not null);
 
     /// <summary>Returns a cycle built from a cached path, or null. When one operation requests many locks from a work unit that waits for the target, only the first request needs a full search. Later ones check just the holders and earlier waiters.</summary>
     private List<LockEntry>? FindCachedPath(LockEntry cause)
     {
-        if (_pathsToTarget.Count == 0 || cause is { Slots: > 1, Held: null }) return null;
-        var modes = LockModes.ToMask(cause.Wanted!.Value);   // the entry is waiting, so Wanted is set
-        foreach (var other in cause.Queue.Before(cause))
+        if (_pathsToTarget.Count == 0 || cause is { SemaphoreSlots: > 1, HeldMode: null }) return null;
+        var modes = LockModes.ToMask(cause.WantedMode!.Value);   // the entry is waiting, so Wanted is set
+        foreach (var other in cause.Queue.GetEntriesAhead(cause))
         {
-            Steps++;
-            if (!LockModes.IsCompatibleWithAll(other.Wanted!.Value, modes) && CachedPathVia(cause, other) is { } path) return path;   // waiters have Wanted set
-            modes |= LockModes.ToMask(other.Wanted.Value);
+            VisitedEntryCount++;
+            if (!LockModes.IsCompatibleWithAll(other.WantedMode!.Value, modes) && CachedPathVia(cause, other) is { } path) return path;   // waiters have Wanted set
+            modes |= LockModes.ToMask(other.WantedMode.Value);
         }
 
         for (var holder = cause.Queue.Holders.First; holder is not null; holder = holder.Next)
         {
-            Steps++;
-            if (holder != cause && !holder.IsCached && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes) && CachedPathVia(cause, holder) is { } path) return path;   // holders have Held set
+            VisitedEntryCount++;
+            if (holder != cause && !holder.IsCached && !LockModes.IsCompatibleWithAll(holder.HeldMode!.Value, modes) && CachedPathVia(cause, holder) is { } path) return path;   // holders have Held set
         }
 
         return null;
     }
 
     private List<LockEntry>? CachedPathVia(LockEntry cause, LockEntry blocker) =>
-        !blocker.Owner.IsLost && !blocker.Owner.HasEnded && _pathsToTarget.TryGetValue((blocker.Owner, blocker.WorkUnit), out var known) ? [cause, .. known.Path.Skip(known.From)] : null;
+        !blocker.Owner.HasNodeLeftView && !blocker.Owner.HasEnded && _pathsToTarget.TryGetValue((blocker.Owner, blocker.WorkUnit), out var known) ? [cause, .. known.Path.Skip(known.From)] : null;
 
     /// <summary>Searches breadth-first for a path from a waiting entry back to its own work unit. Returns null if there is none.</summary>
     private List<LockEntry>? SearchFrom(LockEntry first)
     {
         // A work unit's first lock may itself belong to another work unit. That is a different target, so the cache does not apply.
-        if (_target != (first.Owner, first.WorkUnit)) return new DeadlockDetector { ProtocolVersion = ProtocolVersion, _target = (first.Owner, first.WorkUnit) }.SearchFrom(first);
+        if (_targetWorkUnit != (first.Owner, first.WorkUnit)) return new DeadlockDetector { ProtocolVersion = ProtocolVersion, _targetWorkUnit = (first.Owner, first.WorkUnit) }.SearchFrom(first);
         _visitedThisSearch.Clear();
         _expandedThisSearch.Clear();
         _frontier.Clear();
@@ -131,7 +131,7 @@ internal sealed class DeadlockDetector
     private void SetTarget(LockEntry cause)
     {
         Reset();
-        _target = (cause.Owner, cause.WorkUnit);
+        _targetWorkUnit = (cause.Owner, cause.WorkUnit);
         _hasNoWaiters = _hasSearchedAllWaits = false;
     }
 
@@ -140,9 +140,9 @@ internal sealed class DeadlockDetector
     {
         if (!isNew) return _hasNoWaiters = _hasNoWaiters && _uncontendedQueues.Add(cause.Queue) && !IsWaitedFor(cause);
         var count = 0;
-        foreach (var entry in cause.Owner.LocksOf(cause.WorkUnit))
+        foreach (var entry in cause.Owner.GetWorkUnitLocks(cause.WorkUnit))
         {
-            Steps++;
+            VisitedEntryCount++;
             if (++count > QuickCheckLocksMax || IsWaitedFor(entry)) return _hasNoWaiters = false;
             _uncontendedQueues.Add(entry.Queue);
         }
@@ -151,13 +151,13 @@ internal sealed class DeadlockDetector
     }
 
     private static bool IsWaitedFor(LockEntry entry) =>
-        entry.Held is null ? entry.Next is not null : entry.Queue.Waiting.First is not null || entry.Queue.Converting.Count > (entry.Wanted is null ? 0 : 1);
+        entry.HeldMode is null ? entry.Next is not null : entry.Queue.Waiters.First is not null || entry.Queue.PendingConversions.Count > (entry.WantedMode is null ? 0 : 1);
 
     /// <summary>Returns true if this entry waits directly for the target. Queues every other work unit that it waits for.</summary>
     private bool WaitsForTarget(LockEntry wait)
     {
-        if (wait is { Slots: > 1, Held: null }) return false;
-        var modes = LockModes.ToMask(wait.Wanted!.Value);   // accumulates the modes of this waiter and of those that must be served first
+        if (wait is { SemaphoreSlots: > 1, HeldMode: null }) return false;
+        var modes = LockModes.ToMask(wait.WantedMode!.Value);   // accumulates the modes of this waiter and of those that must be served first
         return VisitEarlierWaiters(wait, ref modes) || VisitHolders(wait, modes);
     }
 
@@ -165,9 +165,9 @@ internal sealed class DeadlockDetector
     {
         var passed = new List<(LockEntry Entry, int Compared)>();
         var ahead = 0;
-        foreach (var other in wait.Queue.Before(wait))
+        foreach (var other in wait.Queue.GetEntriesAhead(wait))
         {
-            Steps++;
+            VisitedEntryCount++;
             var known = _checkedWaiters.GetValueOrDefault(other);
             if ((modes & ~known.Compared) == 0)
             {
@@ -175,15 +175,15 @@ internal sealed class DeadlockDetector
                 break;
             }
 
-            if (!LockModes.IsCompatibleWithAll(other.Wanted!.Value, modes) && VisitBlocker(other, wait)) return true;   // waiters have Wanted set
+            if (!LockModes.IsCompatibleWithAll(other.WantedMode!.Value, modes) && VisitBlocker(other, wait)) return true;   // waiters have Wanted set
             passed.Add((other, modes | known.Compared));
-            modes |= LockModes.ToMask(other.Wanted.Value);
+            modes |= LockModes.ToMask(other.WantedMode.Value);
         }
 
         modes |= ahead;
         for (var index = passed.Count - 1; index >= 0; index--)
         {
-            ahead |= LockModes.ToMask(passed[index].Entry.Wanted!.Value);
+            ahead |= LockModes.ToMask(passed[index].Entry.WantedMode!.Value);
             _checkedWaiters[passed[index].Entry] = (passed[index].Compared, ahead);
         }
 
@@ -192,29 +192,29 @@ internal sealed class DeadlockDetector
 
     private bool VisitHolders(LockEntry wait, int modes)
     {
-        bool BlocksViaTarget(LockEntry holder) => holder != wait && !holder.IsCached && !holder.Owner.IsLost && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes) && VisitBlocker(holder, wait);   // holders have Held set
+        bool BlocksViaTarget(LockEntry holder) => holder != wait && !holder.IsCached && !holder.Owner.HasNodeLeftView && !LockModes.IsCompatibleWithAll(holder.HeldMode!.Value, modes) && VisitBlocker(holder, wait);   // holders have Held set
         var (compared, except) = _checkedHolders.GetValueOrDefault(wait.Queue);
         if ((modes & ~compared) == 0) return except is not null && BlocksViaTarget(except);
         for (var holder = wait.Queue.Holders.First; holder is not null; holder = holder.Next)
         {
-            Steps++;
+            VisitedEntryCount++;
             if (BlocksViaTarget(holder)) return true;
         }
 
-        _checkedHolders[wait.Queue] = (compared | modes, wait.Held is null ? null : wait);
+        _checkedHolders[wait.Queue] = (compared | modes, wait.HeldMode is null ? null : wait);
         return false;
     }
 
     /// <summary>Returns true if the blocking entry belongs to the target. Otherwise queues the waiting entries of the blocker's work unit.</summary>
     private bool VisitBlocker(LockEntry blocker, LockEntry wait)
     {
-        if (_target == (blocker.Owner, blocker.WorkUnit)) return true;
-        if (blocker.Owner.HasEnded || blocker.Owner.IsLost) return false;   // its locks are released without any action by the client
+        if (_targetWorkUnit == (blocker.Owner, blocker.WorkUnit)) return true;
+        if (blocker.Owner.HasEnded || blocker.Owner.HasNodeLeftView) return false;   // its locks are released without any action by the client
         if (blocker.Owner.AdditionalLocksOf(blocker.WorkUnit) is { } further)
         {
-            if (!_expanded.Add(further)) return false;
+            if (!_expandedWorkUnits.Add(further)) return false;
             _expandedThisSearch.Add(further);
-            if (!_waits.TryGetValue(further, out var waits)) _waits[further] = waits = CollectWaits(blocker);
+            if (!_waitingEntriesByWorkUnit.TryGetValue(further, out var waits)) _waitingEntriesByWorkUnit[further] = waits = CollectWaitingEntries(blocker);
             foreach (var next in waits) Enqueue(next, wait);
         }
         else if (blocker.Owner.Locks.GetValueOrDefault(blocker.WorkUnit) is { } only) Enqueue(only, wait);
@@ -222,13 +222,13 @@ internal sealed class DeadlockDetector
         return false;
     }
 
-    private List<LockEntry> CollectWaits(LockEntry blocker)
+    private List<LockEntry> CollectWaitingEntries(LockEntry blocker)
     {
         List<LockEntry> waits = [];
-        foreach (var entry in blocker.Owner.LocksOf(blocker.WorkUnit))
+        foreach (var entry in blocker.Owner.GetWorkUnitLocks(blocker.WorkUnit))
         {
-            Steps++;
-            if (entry.Wanted is not null) waits.Add(entry);
+            VisitedEntryCount++;
+            if (entry.WantedMode is not null) waits.Add(entry);
         }
 
         return waits;
@@ -236,8 +236,8 @@ internal sealed class DeadlockDetector
 
     private void Enqueue(LockEntry next, LockEntry? wait)
     {
-        Steps++;
-        if (next.Wanted is null || !_predecessors.TryAdd(next, wait)) return;
+        VisitedEntryCount++;
+        if (next.WantedMode is null || !_predecessors.TryAdd(next, wait)) return;
         _visitedThisSearch.Add(next);
         _frontier.Enqueue(next);
     }
@@ -254,7 +254,7 @@ internal sealed class DeadlockDetector
     private void DiscardCurrentSearch()
     {
         foreach (var wait in _visitedThisSearch) _predecessors.Remove(wait);
-        foreach (var work in _expandedThisSearch) _expanded.Remove(work);
+        foreach (var work in _expandedThisSearch) _expandedWorkUnits.Remove(work);
         ClearQueueCaches();
     }
 

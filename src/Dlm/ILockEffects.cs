@@ -12,7 +12,7 @@ public interface ILockEffects
     void OnLockEvent(in LockEvent lockEvent);
 
     /// <summary>Reports, for the event history, that the locks of a failed daemon's clients were released.</summary>
-    void LocksFreed(FreedLocks freed)
+    void LocksFreed(LocksFreedByDaemonFailure freed)
     {
     }
 }

@@ -12,7 +12,7 @@ public readonly record struct SessionId(NodeId Node, ulong Incarnation, uint Num
 internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
-    private readonly Dictionary<ulong, AdditionalLocks> _additionalLocks = [];   // only for work units with more than one lock
+    private readonly Dictionary<ulong, AdditionalWorkUnitLocks> _additionalLocks = [];   // only for work units with more than one lock
     private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _snapshotState;   // the state at the start of the snapshot with this number
 
     /// <summary>The session's id. It changes when the client migrates to another node.</summary>
@@ -22,7 +22,7 @@ internal sealed class LockOwner(SessionId id)
     public IReadOnlyDictionary<ulong, LockEntry> Locks => _locks;
 
     /// <summary>True if the session's node has left the view. The client may use its locks until its lease expires, but no member represents it.</summary>
-    public bool IsLost { get; set; }
+    public bool HasNodeLeftView { get; set; }
 
     /// <summary>True if an operator revoked the session. It keeps its locks until its lease expires, and cannot migrate to another node.</summary>
     public bool IsRevoked { get; set; }
@@ -36,23 +36,23 @@ internal sealed class LockOwner(SessionId id)
     /// <summary>Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the snapshot and then replays later operations.</summary>
     public void SaveForSnapshot(int snapshot)
     {
-        if (_snapshotState.Copy != snapshot) _snapshotState = StateInSnapshot(snapshot);
+        if (_snapshotState.Copy != snapshot) _snapshotState = GetStateAtSnapshotStart(snapshot);
     }
 
     /// <summary>Returns the session's state at the start of the given snapshot, which must be the latest one.</summary>
-    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) StateInSnapshot(int snapshot) => _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded);
+    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) GetStateAtSnapshotStart(int snapshot) => _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded);
 
     public void Add(LockEntry entry)
     {
-        _locks[entry.Request] = entry;
+        _locks[entry.RequestNumber] = entry;
         if (entry.FirstRequestOfWorkUnit == 0) return;
-        if (!_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional)) _additionalLocks[entry.FirstRequestOfWorkUnit] = additional = new AdditionalLocks();
+        if (!_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional)) _additionalLocks[entry.FirstRequestOfWorkUnit] = additional = new AdditionalWorkUnitLocks();
         additional.Add(entry);
     }
 
     public void Remove(LockEntry entry)
     {
-        _locks.Remove(entry.Request);
+        _locks.Remove(entry.RequestNumber);
         if (entry.FirstRequestOfWorkUnit == 0 || !_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional)) return;
         additional.Remove(entry);
         if (additional.Count == 0) _additionalLocks.Remove(entry.FirstRequestOfWorkUnit);
@@ -60,10 +60,10 @@ internal sealed class LockOwner(SessionId id)
 
     /// <summary>Returns the locks of a work unit other than its first, or null if there are none.</summary>
     /// <param name="workUnit">The work unit's id; see <see cref="LockEntry.WorkUnit"/>.</param>
-    public AdditionalLocks? AdditionalLocksOf(ulong workUnit) => _additionalLocks.GetValueOrDefault(workUnit);
+    public AdditionalWorkUnitLocks? AdditionalLocksOf(ulong workUnit) => _additionalLocks.GetValueOrDefault(workUnit);
 
     /// <summary>Returns all locks of a work unit, oldest first.</summary>
-    public IEnumerable<LockEntry> LocksOf(ulong workUnit)
+    public IEnumerable<LockEntry> GetWorkUnitLocks(ulong workUnit)
     {
         if (_locks.TryGetValue(workUnit, out var first)) yield return first;
         if (AdditionalLocksOf(workUnit) is not { } additional) yield break;
@@ -72,7 +72,7 @@ internal sealed class LockOwner(SessionId id)
 }
 
 /// <summary>The locks of a work unit other than its first, in arrival order. Removal takes amortized constant time.</summary>
-internal sealed class AdditionalLocks
+internal sealed class AdditionalWorkUnitLocks
 {
     private readonly List<LockEntry?> _entries = [];   // null marks a removed entry
 
@@ -104,22 +104,22 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     public LockOwner Owner { get; } = owner;
 
     /// <summary>The request number, which identifies the entry within its session.</summary>
-    public ulong Request { get; } = request;
+    public ulong RequestNumber { get; } = request;
 
     /// <summary>The request number of the first lock of this entry's work unit; 0 if this entry is the first.</summary>
     public ulong FirstRequestOfWorkUnit { get; init; }
 
     /// <summary>The id of the work unit that this entry belongs to. A work unit is a client task that can finish only after it has acquired all its locks. Work units are the nodes of the wait-for graph.</summary>
-    public ulong WorkUnit => FirstRequestOfWorkUnit > 0 ? FirstRequestOfWorkUnit : Request;
+    public ulong WorkUnit => FirstRequestOfWorkUnit > 0 ? FirstRequestOfWorkUnit : RequestNumber;
 
     /// <summary>True if this is the first of several locks of its work unit and has not been granted yet.</summary>
-    public bool IsWaitingFirstLock => this is { Held: null, FirstRequestOfWorkUnit: 0 } && Owner.AdditionalLocksOf(Request) is not null;
+    public bool IsWaitingFirstLock => this is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && Owner.AdditionalLocksOf(RequestNumber) is not null;
 
-    /// <summary>The entry's index in the <see cref="AdditionalLocks"/> of its work unit.</summary>
+    /// <summary>The entry's index in the <see cref="AdditionalWorkUnitLocks"/> of its work unit.</summary>
     public int IndexInWorkUnit { get; set; }
 
     /// <summary>The fencing token of the entry's latest grant in a mode that has tokens; 0 if there was none.</summary>
-    public ulong Token { get; set; }
+    public ulong FencingToken { get; set; }
 
     /// <summary>The next entry in the lock's list of holders or waiters. An entry is in exactly one of these lists.</summary>
     public LockEntry? Next { get; set; }
@@ -128,13 +128,13 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     public LockEntry? Previous { get; set; }
 
     /// <summary>The granted mode; null if the lock has not been granted yet.</summary>
-    public LockMode? Held { get; set; }
+    public LockMode? HeldMode { get; set; }
 
     /// <summary>The mode that the entry waits for; null if it is not waiting.</summary>
-    public LockMode? Wanted { get; set; }
+    public LockMode? WantedMode { get; set; }
 
     /// <summary>The number of exclusive holders allowed at once, including this one. A value above 1 makes the lock a counting semaphore.</summary>
-    public ushort Slots { get; set; } = 1;
+    public ushort SemaphoreSlots { get; set; } = 1;
 
     /// <summary>True if the client may cache the lock while not using it. When another session wants it, the client releases it or reports that it is in use.</summary>
     public bool IsCached { get; set; }

@@ -12,7 +12,7 @@ namespace Membership.Dlm;
 public readonly record struct LockEvent(SessionId Session, ulong Request, LockEventKind Kind, LockMode Mode = LockMode.Null, ulong Token = 0, byte[]? Value = null, bool IsInDoubt = false, string? DeadlockDescription = null)
 {
     /// <summary>The number of times that the client may acquire the lock locally under this grant, incrementing the fencing token each time. 0 and 1 both mean once.</summary>
-    public uint AcquisitionsAllowed { get; init; }
+    public uint LocalAcquisitionsAllowed { get; init; }
 }
 
 /// <summary>The kinds of <see cref="LockEvent"/>.</summary>

@@ -27,7 +27,7 @@ public sealed partial class LockNode
         public bool IsRevoked { get; set; }
 
         /// <summary>The number of the pending operation by which this session takes over from a session of another node; 0 if there is none or it has completed.</summary>
-        public ulong ResumeOperation { get; set; }
+        public ulong ResumeOperationNumber { get; set; }
 
         public bool HoldsAnyLock => Locks.Values.Any(static local => local.Held is not null);
 
@@ -45,9 +45,9 @@ public sealed partial class LockNode
     /// <param name="OperationNumber">The number of the operation that carries that request.</param>
     private sealed record LocalLock(LockMode? Held, LockOperation? PendingRequest = null, ulong OperationNumber = 0)
     {
-        private static readonly LocalLock[] Shared = [.. Enum.GetValues<LockMode>().Select(static mode => new LocalLock(mode))];
+        private static readonly LocalLock[] SharedInstancesByMode = [.. Enum.GetValues<LockMode>().Select(static mode => new LocalLock(mode))];
 
         /// <summary>Returns the shared instance for a lock that is held with no pending request. There can be a million such locks, so each mode has one instance.</summary>
-        public static LocalLock Holding(LockMode mode) => Shared[(int)mode];
+        public static LocalLock ForHeldMode(LockMode mode) => SharedInstancesByMode[(int)mode];
     }
 }

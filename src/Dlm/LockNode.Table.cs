@@ -34,15 +34,15 @@ public sealed partial class LockNode
         foreach (var member in members)
         {
             var reader = new StateReader(member.Local.Span);
-            ReadSessions(ref reader, member, reader.Flag() ? interrupted : sessions);
+            ReadSessions(ref reader, member, reader.ReadBoolean() ? interrupted : sessions);
             if (member.ProtocolVersion >= ProtocolFeatures.LockSessionState) ReadSessions(ref reader, member, sessions);
-            if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.Flag()) || member.HasDivergentState) outOfStep.Add(member.Node);
+            if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.ReadBoolean()) || member.HasDivergentState) outOfStep.Add(member.Node);
             Invariant.Holds(reader.IsComplete, "DLM-2", $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.ProtocolVersion}");   // the bytes come from WriteLocal on another member
         }
 
         MarkQueuedReleasesAsReplays();
         _table.BeginView(position, members.Select(static member => KeyValuePair.Create(member.Node, member.Incarnation)), sessions, interrupted, earlierLeasesExpired, outOfStep);
-        (IsLive, _isSuspended, _wasInterrupted, _needsReconciliation) = (true, false, false, true);
+        (HasCurrentTableInPrimaryView, _isSuspended, _wasInterrupted, _needsReconciliation) = (true, false, false, true);
         (_isSweeper, _sweepsInFlight) = (members[0].Node == _self, 0);
     }
 
@@ -57,37 +57,37 @@ public sealed partial class LockNode
     void IReplicatedTable.Suspend()
     {
         _isSuspended = true;
-        _table.Suspend();
+        _table.BeginRecordingUndo();
     }
 
     void IReplicatedTable.EndView()
     {
-        IsLive = false;
+        HasCurrentTableInPrimaryView = false;
         _wasInterrupted |= IsLeaseExpired;
         if (!_wasInterrupted) return;
 
         // A migrating client that has not yet been notified of its locks still uses the lease from its previous node. That lease's end is known only in the next view.
-        foreach (var (session, migrating) in _sessions.Where(static session => session.Value is { ResumeOperation: > 0, HasLostLocks: false }))
+        foreach (var (session, migrating) in _sessions.Where(static session => session.Value is { ResumeOperationNumber: > 0, HasLostLocks: false }))
         {
-            if (_table.LocksOf(IdOf(session)).Any(static entry => entry.Held is not null)) MarkLocksLost(migrating, Instant.Never);
+            if (_table.LocksOf(GetSessionId(session)).Any(static entry => entry.HeldMode is not null)) MarkLocksLost(migrating, Instant.Never);
         }
     }
 
-    void ILargeTable.RollBackAfter(LogPosition position, IReadOnlyDictionary<NodeId, ulong> members) => _table.RollBackAfter(position, members);
+    void ISnapshotReplicatedTable.RollBackAfter(LogPosition position, IReadOnlyDictionary<NodeId, ulong> members) => _table.RollBackAfter(position, members);
 
-    void ILargeTable.WriteDigest(StateWriter writer) => writer.UInt64(_table.Digest);
+    void ISnapshotReplicatedTable.WriteDigest(StateWriter writer) => writer.WriteUInt64(_table.Digest);
 
-    void ILargeTable.BeginSnapshot() => _table.BeginSnapshot();
+    void ISnapshotReplicatedTable.BeginSnapshot() => _table.BeginSnapshot();
 
-    bool ILargeTable.WriteChunk(StateWriter writer, int bytes) => _table.WriteChunk(writer, bytes);
+    bool ISnapshotReplicatedTable.WriteChunk(StateWriter writer, int bytes) => _table.WriteSnapshotChunk(writer, bytes);
 
-    void ILargeTable.EndSnapshot() => _table.EndSnapshot();
+    void ISnapshotReplicatedTable.EndSnapshot() => _table.EndSnapshot();
 
-    void ILargeTable.ReadChunk(ref StateReader reader, bool isFirst, bool isLast)
+    void ISnapshotReplicatedTable.ReadChunk(ref StateReader reader, bool isFirst, bool isLast)
     {
-        if (isFirst) _incoming = new LockTable { ProtocolVersion = _table.ProtocolVersion };
-        _incoming!.ReadChunk(ref reader);   // created with the first chunk
-        if (isLast) (_table, _incoming) = (_incoming, null);
+        if (isFirst) _incomingSnapshot = new LockTable { ProtocolVersion = _table.ProtocolVersion };
+        _incomingSnapshot!.ReadSnapshotChunk(ref reader);   // created with the first chunk
+        if (isLast) (_table, _incomingSnapshot) = (_incomingSnapshot, null);
     }
 
     void IReplicatedTable.WriteLocal(StateWriter writer)
@@ -98,10 +98,10 @@ public sealed partial class LockNode
             return;
         }
 
-        writer.Flag(_wasInterrupted);
+        writer.WriteBoolean(_wasInterrupted);
         WriteSessions(writer, static session => !session.HasLostLocks);
         WriteSessions(writer, static session => session.HasLostLocks);
-        if (writer.ProtocolVersion >= ProtocolFeatures.StaleLockTable) writer.Flag(_table.MayBeStale);
+        if (writer.ProtocolVersion >= ProtocolFeatures.StaleLockTable) writer.WriteBoolean(_table.MayBeStale);
     }
 
     /// <summary>
@@ -111,7 +111,7 @@ public sealed partial class LockNode
     private void WriteLocalInVersion0Format(StateWriter writer)
     {
         var listsOnlyLostSessions = _wasInterrupted && _sessions.Values.Any(static session => session.HasLostLocks);
-        writer.Flag(_wasInterrupted && !listsOnlyLostSessions);
+        writer.WriteBoolean(_wasInterrupted && !listsOnlyLostSessions);
         WriteSessions(writer, session => session.HasLostLocks || !listsOnlyLostSessions);
     }
 
@@ -120,20 +120,20 @@ public sealed partial class LockNode
     {
         foreach (var session in _sessions.Keys)
         {
-            var firstLocks = _table.LocksOf(IdOf(session)).Where(static entry => entry.IsWaitingFirstLock);
-            foreach (var request in firstLocks.Select(static entry => entry.Request).Order()) _backlog.Enqueue(new LockOperation.CheckDeadlock(session, request));
+            var firstLocks = _table.LocksOf(GetSessionId(session)).Where(static entry => entry.IsWaitingFirstLock);
+            foreach (var request in firstLocks.Select(static entry => entry.RequestNumber).Order()) _backlog.Enqueue(new LockOperation.CheckDeadlock(session, request));
         }
     }
 
     private static void ReadSessions(ref StateReader reader, ReplicaMember member, HashSet<SessionId> sessions)
     {
-        for (var left = reader.UInt32(); left > 0 && !reader.HasFailed; left--) sessions.Add(new SessionId(member.Node, member.Incarnation, reader.UInt32()));
+        for (var left = reader.ReadUInt32(); left > 0 && !reader.HasFailed; left--) sessions.Add(new SessionId(member.Node, member.Incarnation, reader.ReadUInt32()));
     }
 
     private void WriteSessions(StateWriter writer, Func<Session, bool> filter)
     {
         var sessions = _sessions.Where(session => filter(session.Value)).Select(static session => session.Key).ToList();
-        writer.UInt32((uint)sessions.Count);
-        foreach (var session in sessions) writer.UInt32(session);
+        writer.WriteUInt32((uint)sessions.Count);
+        foreach (var session in sessions) writer.WriteUInt32(session);
     }
 }

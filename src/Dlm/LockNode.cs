@@ -11,10 +11,10 @@ namespace Membership.Dlm;
 /// A session lives as long as its client renews its lease. It loses all its locks if it misses a renewal, or if this node's lease expires while it holds a lock.
 /// In both cases the client detects the loss by its own clock.
 /// </remarks>
-public sealed partial class LockNode : ILargeTable
+public sealed partial class LockNode : ISnapshotReplicatedTable
 {
     /// <summary>The maximum number of lock entries in the cluster. They take about 700 MB on each node.</summary>
-    public const int LocksMax = 2_000_000;
+    public const int LockEntriesMax = 2_000_000;
 
     /// <summary>The maximum number of holders and waiters of one lock: enough for every client on 64 nodes.</summary>
     public const int EntriesPerLockMax = 262_144;
@@ -22,7 +22,7 @@ public sealed partial class LockNode : ILargeTable
     /// <summary>The number of waiters in the cluster above which a work unit cannot request an additional lock. This bounds the deadlock detection that every node must run.</summary>
     public const int WaitersMax = 500_000;
 
-    private const int SweepsMax = 8;
+    private const int SweepsInFlightMax = 8;
 
     private readonly NodeId _self;
     private readonly ulong _incarnation;
@@ -30,8 +30,8 @@ public sealed partial class LockNode : ILargeTable
     private readonly SortedDictionary<uint, Session> _sessions = [];
     private readonly Queue<LockOperation> _backlog = new();   // operations that must not be dropped, queued while too many are in flight
     private LockTable _table = new();
-    private LockTable? _incoming;   // the snapshot being received
-    private uint _lastSession;
+    private LockTable? _incomingSnapshot;   // the snapshot being received
+    private uint _lastSessionNumber;
     private Instant _remoteLeasesExpireAt;
     private bool _isSuspended;
     private bool _wasInterrupted;
@@ -54,7 +54,7 @@ public sealed partial class LockNode : ILargeTable
         set
         {
             field = value;
-            _wasInterrupted |= value && !IsLive;
+            _wasInterrupted |= value && !HasCurrentTableInPrimaryView;
         }
     }
 
@@ -65,52 +65,52 @@ public sealed partial class LockNode : ILargeTable
     public bool HoldsAnyLock { get; private set; }
 
     /// <summary>True if this node is in a primary view and has the current lock table.</summary>
-    public bool IsLive { get; private set; }
+    public bool HasCurrentTableInPrimaryView { get; private set; }
 
     /// <summary>True if all earlier leases have expired. No node outside the view can hold a lock, so any free lock may be granted.</summary>
-    public bool EarlierLeasesExpired => IsLive && _table.EarlierLeasesExpired;
+    public bool EarlierLeasesExpired => HasCurrentTableInPrimaryView && _table.EarlierLeasesExpired;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>All holders and waiters, ordered by lock name.</summary>
-    public IEnumerable<LockEntryState> Entries => _table.Queues.SelectMany(static queue => EntriesOf(queue));
+    public IEnumerable<LockEntryState> Entries => _table.Queues.SelectMany(static queue => ToEntryStates(queue));
 
     /// <summary>Lazily enumerates the locks whose names sort after the given one, in ascending order.</summary>
-    public IEnumerable<LockState> LocksAfter(string name) => _table.QueuesAfter(name).Select(StateOf);
+    public IEnumerable<LockState> LocksAfter(string name) => _table.QueuesAfter(name).Select(ToLockState);
 
     /// <summary>Returns the state of a lock, or null if it has no holders or waiters.</summary>
-    public LockState? Find(string name) => _table.Find(name) is { } queue ? StateOf(queue) : null;
+    public LockState? Find(string name) => _table.Find(name) is { } queue ? ToLockState(queue) : null;
 
     bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _resources.ConfirmedDown;
 
-    /// <summary>Opens a session and returns its number. The client must renew it regularly with <see cref="Extend"/>.</summary>
-    public uint Open(Instant now, Instant holdsUntil, TimeSpan lease)
+    /// <summary>Opens a session and returns its number. The client must renew it regularly with <see cref="RenewSessionLease"/>.</summary>
+    public uint OpenSession(Instant now, Instant holdsUntil, TimeSpan lease)
     {
-        do _lastSession++;
-        while (_lastSession == 0 || _sessions.ContainsKey(_lastSession));   // after the counter wraps, early sessions may still be open
-        _sessions[_lastSession] = new Session();
-        Extend(_lastSession, now, holdsUntil, lease);
-        return _lastSession;
+        do _lastSessionNumber++;
+        while (_lastSessionNumber == 0 || _sessions.ContainsKey(_lastSessionNumber));   // after the counter wraps, early sessions may still be open
+        _sessions[_lastSessionNumber] = new Session();
+        RenewSessionLease(_lastSessionNumber, now, holdsUntil, lease);
+        return _lastSessionNumber;
     }
 
     /// <summary>Returns the cluster-wide id of a local session.</summary>
-    public SessionId IdOf(uint session) => new(_self, _incarnation, session);
+    public SessionId GetSessionId(uint session) => new(_self, _incarnation, session);
 
     /// <summary>Returns the number of locks that a session holds or has requested. For a local session this includes requests that are not ordered yet.</summary>
-    public int CountOf(SessionId id) => id == IdOf(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
+    public int CountSessionLocks(SessionId id) => id == GetSessionId(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
 
     /// <summary>Renews a session's lease. Returns the time until which the client may use its locks, or null if the session has ended.</summary>
     /// <param name="session">The local session number.</param>
     /// <param name="now">The current time.</param>
     /// <param name="holdsUntil">The expiry of this node's lease.</param>
     /// <param name="lease">The duration of a new lease.</param>
-    public Instant? Extend(uint session, Instant now, Instant holdsUntil, TimeSpan lease)
+    public Instant? RenewSessionLease(uint session, Instant now, Instant holdsUntil, TimeSpan lease)
     {
         if (!_sessions.TryGetValue(session, out var found) || found.IsRevoked || found.HasLostLocks) return null;
-        if (found.ResumeOperation > 0) return now;   // the session is still migrating, and its locks are not known yet
+        if (found.ResumeOperationNumber > 0) return now;   // the session is still migrating, and its locks are not known yet
         found.RecordLease(now, holdsUntil);
         var end = holdsUntil > now + lease ? holdsUntil : now + lease;
 
@@ -125,12 +125,12 @@ public sealed partial class LockNode : ILargeTable
     /// Lets a new session take over from a session of another member, which the client has left permanently. The client receives its locks and then <see cref="LockEventKind.Resumed"/>,
     /// and must not send requests or use its locks before that. Returns false if too many operations are in flight.
     /// </summary>
-    public bool Resume(uint session, SessionId former, ILockEffects effects)
+    public bool ResumeMigratedSession(uint session, SessionId former, ILockEffects effects)
     {
         if (Find(session) is not { Locks.Count: 0 } found) return true;   // either the client is notified that the session has ended, or the request is invalid
-        found.ResumeOperation = Submit(new LockOperation.Resume(session, former), effects);
-        if (found.ResumeOperation > 0) found.ExpiresAt = Instant.Never;   // the previous node may have issued a longer lease; the expiry is set when the migration completes
-        return found.ResumeOperation > 0;
+        found.ResumeOperationNumber = Submit(new LockOperation.Resume(session, former), effects);
+        if (found.ResumeOperationNumber > 0) found.ExpiresAt = Instant.Never;   // the previous node may have issued a longer lease; the expiry is set when the migration completes
+        return found.ResumeOperationNumber > 0;
     }
 
     /// <summary>Cancels the requests that were still waiting when the session migrated to this node. Returns their request numbers.</summary>
@@ -150,8 +150,8 @@ public sealed partial class LockNode : ILargeTable
         if (found.InheritedRequests.Count > 0) requested = [.. requested.Where(one => !found.InheritedRequests.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];   // inherited requests are still queued or already granted
         if (requested.Count == 0) return LockSubmitResult.Accepted;
         if (requested.Any(one => found.Locks.ContainsKey(one.Request))) return LockSubmitResult.NumberInUse;
-        if (_table.Count + requested.Count > LocksMax) return LockSubmitResult.TableFull;
-        if (requested.Any(one => _table.Find(one.Name) is { Count: >= EntriesPerLockMax })) return LockSubmitResult.QueueFull;
+        if (_table.EntryCount + requested.Count > LockEntriesMax) return LockSubmitResult.TableFull;
+        if (requested.Any(one => _table.Find(one.Name) is { EntryCount: >= EntriesPerLockMax })) return LockSubmitResult.QueueFull;
         if (_table.WaiterCount > WaitersMax && requested.Any(static one => one.FirstRequestOfWorkUnit > 0)) return LockSubmitResult.TooManyWaiters;
         if (requested.Count > 1 && new LockOperation.AcquireBatch(session, requested).ToBytes().Length > OperationBytesMax) return LockSubmitResult.TooLarge;
         var number = requested is [var only] ? Submit(only, effects, IsUncontendedByOtherNodes(_table.Find(only.Name)) ? LatencyHint.SenderWaits : LatencyHint.AnyMemberWaits) : Submit(new LockOperation.AcquireBatch(session, requested), effects);
@@ -161,7 +161,7 @@ public sealed partial class LockNode : ILargeTable
     }
 
     /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the old mode cancels a pending conversion.</summary>
-    public LockSubmitResult Convert(uint session, LockOperation.Convert requested, ILockEffects effects)
+    public LockSubmitResult ConvertLockMode(uint session, LockOperation.Convert requested, ILockEffects effects)
     {
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
         if (!found.Locks.TryGetValue(requested.Request, out var local) || local.Held is null) return LockSubmitResult.NotHeld;
@@ -170,35 +170,35 @@ public sealed partial class LockNode : ILargeTable
     }
 
     /// <summary>Reports that a session is using a lock that it may otherwise have been caching.</summary>
-    public void Use(uint session, ulong request, ILockEffects effects)
+    public void MarkCachedLockInUse(uint session, ulong request, ILockEffects effects)
     {
         if (Find(session)?.Locks.ContainsKey(request) == true) SubmitOrQueue(new LockOperation.Use(session, request), effects);
     }
 
     /// <summary>Stores a lock value for later holders. The session must hold a mode that may write it. Returns false if too many operations are in flight.</summary>
-    public bool Write(uint session, ulong request, byte[] value, ILockEffects effects) =>
+    public bool WriteLockValue(uint session, ulong request, byte[] value, ILockEffects effects) =>
         Find(session)?.Locks.ContainsKey(request) != true || Submit(new LockOperation.Write(session, request, value), effects) > 0;
 
     /// <summary>Revokes a session of any node on an operator's request. Returns false if too many operations are in flight.</summary>
-    public bool Revoke(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.ProtocolVersion >= ProtocolFeatures.LockSessionState ? session.Incarnation : 0).ToBytes()) > 0;
+    public bool RevokeSession(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.ProtocolVersion >= ProtocolFeatures.LockSessionState ? session.Incarnation : 0).ToBytes()) > 0;
 
     /// <summary>Releases a lock or cancels a waiting request. This is always accepted.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
     {
         if (Find(session)?.Locks.Remove(request) != true) return;
-        SubmitOrQueue(new LockOperation.Release(session, request), effects, _table.Find(IdOf(session), request) is { Queue.Count: 1 } ? LatencyHint.NoMemberWaits : LatencyHint.AnyMemberWaits);
+        SubmitOrQueue(new LockOperation.Release(session, request), effects, _table.Find(GetSessionId(session), request) is { Queue.EntryCount: 1 } ? LatencyHint.NoMemberWaits : LatencyHint.AnyMemberWaits);
     }
 
     /// <summary>Returns true if a constant-time check shows that no client of another node holds or waits for this lock.</summary>
-    private bool IsUncontendedByOtherNodes(LockQueue? queue) => queue is null || (queue.Count == 1 && queue.Holders.First?.Owner.Id.Node == _self);
+    private bool IsUncontendedByOtherNodes(LockQueue? queue) => queue is null || (queue.EntryCount == 1 && queue.Holders.First?.Owner.Id.Node == _self);
 
     /// <summary>Closes a session whose client no longer uses its locks. This is always accepted.</summary>
     /// <param name="session">The local session number.</param>
     /// <param name="isLost">True if the client did not close the session itself. It may have been about to write a lock value.</param>
     /// <param name="effects">Receives the resulting effects.</param>
-    public void Close(uint session, bool isLost, ILockEffects effects)
+    public void CloseSession(uint session, bool isLost, ILockEffects effects)
     {
-        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperation > 0)) SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt), effects);
+        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperationNumber > 0)) SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt), effects);
     }
 
     /// <summary>Handles the expiry of this node's lease. Every session that holds a lock loses all its locks and is notified.</summary>
@@ -208,7 +208,7 @@ public sealed partial class LockNode : ILargeTable
         foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsAnyLock: true, HasLostLocks: false }).ToList())   // copied, because a notified client may close its session immediately
         {
             MarkLocksLost(lost, lost.MayUseLocksUntil);
-            effects.OnLockEvent(new LockEvent(IdOf(session), 0, LockEventKind.Lost));
+            effects.OnLockEvent(new LockEvent(GetSessionId(session), 0, LockEventKind.Lost));
         }
     }
 
@@ -229,9 +229,9 @@ public sealed partial class LockNode : ILargeTable
     }
 
     /// <summary>True if <see cref="ProcessPendingWork"/> has work to do.</summary>
-    public bool HasPendingWork => _needsReconciliation || _table.Events.Count > 0 || _table.Freed.Count > 0 || (IsLive && (_backlog.Count > 0 || MaySweep));
+    public bool HasPendingWork => _needsReconciliation || _table.PendingEvents.Count > 0 || _table.LocksFreedByFailures.Count > 0 || (HasCurrentTableInPrimaryView && (_backlog.Count > 0 || MaySweep));
 
-    private bool MaySweep => _isSweeper && _table.IsSweeping && _sweepsInFlight < SweepsMax && !_isSuspended;
+    private bool MaySweep => _isSweeper && _table.IsSweeping && _sweepsInFlight < SweepsInFlightMax && !_isSuspended;
 
     /// <summary>Delivers the events that an input produced, and submits queued operations.</summary>
     /// <param name="applied">The number of this node's last operation that has been applied to the table.</param>
@@ -242,38 +242,38 @@ public sealed partial class LockNode : ILargeTable
     {
         _remoteLeasesExpireAt = remoteLeasesExpireAt;
         NotifySessions(applied, hasLease, effects);
-        _table.Events.Clear();
-        foreach (var freed in _table.Freed) effects.LocksFreed(freed);
-        _table.Freed.Clear();
+        _table.PendingEvents.Clear();
+        foreach (var freed in _table.LocksFreedByFailures) effects.LocksFreed(freed);
+        _table.LocksFreedByFailures.Clear();
         while (_backlog.TryPeek(out var operation) && effects.SubmitLockOperation(operation.ToBytes()) > 0) _backlog.Dequeue();
         while (MaySweep && Submit(new LockOperation.Sweep(), effects) > 0) _sweepsInFlight++;
     }
 
     private void NotifySessions(ulong applied, bool hasLease, ILockEffects effects)
     {
-        if (_isSuspended || (_needsReconciliation && !IsLive)) return;   // the next view may have a different table; sessions are reconciled then
+        if (_isSuspended || (_needsReconciliation && !HasCurrentTableInPrimaryView)) return;   // the next view may have a different table; sessions are reconciled then
         if (!hasLease)
         {
-            _needsReconciliation |= _table.Events.Count > 0;
-            foreach (var end in _table.Events.Where(static lockEvent => lockEvent is { Request: 0, Kind: LockEventKind.Lost })) NotifySession(end, effects);   // the end of a session is reported even without a lease
+            _needsReconciliation |= _table.PendingEvents.Count > 0;
+            foreach (var end in _table.PendingEvents.Where(static lockEvent => lockEvent is { Request: 0, Kind: LockEventKind.Lost })) NotifySession(end, effects);   // the end of a session is reported even without a lease
         }
         else if (_needsReconciliation) ReconcileSessions(applied, effects);
         else
         {
-            foreach (var lockEvent in _table.Events) NotifySession(lockEvent, effects);
+            foreach (var lockEvent in _table.PendingEvents) NotifySession(lockEvent, effects);
         }
     }
 
-    private static LockState StateOf(LockQueue queue) => new(queue.Name, queue.Value, queue.IsInDoubt, [.. EntriesOf(queue)]);
+    private static LockState ToLockState(LockQueue queue) => new(queue.Name, queue.Value, queue.IsValueInDoubt, [.. ToEntryStates(queue)]);
 
-    private static IEnumerable<LockEntryState> EntriesOf(LockQueue queue) => queue.Holders.All.Concat(queue.Waiting.All)
-        .Select(entry => new LockEntryState(queue.Name, entry.Owner.Id, entry.Request, entry.Held, entry.Wanted, entry.Token, entry.Owner.IsLost, entry.Slots, entry.IsCached));
+    private static IEnumerable<LockEntryState> ToEntryStates(LockQueue queue) => queue.Holders.All.Concat(queue.Waiters.All)
+        .Select(entry => new LockEntryState(queue.Name, entry.Owner.Id, entry.RequestNumber, entry.HeldMode, entry.WantedMode, entry.FencingToken, entry.Owner.HasNodeLeftView, entry.SemaphoreSlots, entry.IsCached));
 
     /// <summary>Closes a session and notifies its client that all its locks are lost.</summary>
     private void EndSession(uint session, ILockEffects effects)
     {
-        Close(session, isLost: true, effects);
-        effects.OnLockEvent(new LockEvent(IdOf(session), 0, LockEventKind.Lost));
+        CloseSession(session, isLost: true, effects);
+        effects.OnLockEvent(new LockEvent(GetSessionId(session), 0, LockEventKind.Lost));
     }
 
     private void EndExpiredSessions(Instant now, ILockEffects effects)
@@ -324,32 +324,32 @@ public sealed partial class LockNode : ILargeTable
         if (!session.Locks.TryGetValue(lockEvent.Request, out var local)) return;
         if (lockEvent.Kind == LockEventKind.Granted)
         {
-            session.Locks[lockEvent.Request] = LocalLock.Holding(lockEvent.Mode);
+            session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(lockEvent.Mode);
             HoldsAnyLock = true;
         }
         else if (lockEvent.Kind == LockEventKind.Lost || (lockEvent.Kind != LockEventKind.Wanted && local.Held is null)) session.Locks.Remove(lockEvent.Request);
-        else if (lockEvent.Kind != LockEventKind.Wanted) session.Locks[lockEvent.Request] = LocalLock.Holding(local.Held!.Value);   // an entry without a held mode was removed above
+        else if (lockEvent.Kind != LockEventKind.Wanted) session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(local.Held!.Value);   // an entry without a held mode was removed above
         effects.OnLockEvent(lockEvent);
     }
 
     /// <summary>Completes a migration: reports to the session the locks that it took over from another node.</summary>
     private void CompleteMigration(SessionId id, Session session, ILockEffects effects)
     {
-        if (session.ResumeOperation == 0) return;
-        (session.ResumeOperation, session.ExpiresAt, session.MayUseLocksUntil) = (0, _remoteLeasesExpireAt, _remoteLeasesExpireAt);
+        if (session.ResumeOperationNumber == 0) return;
+        (session.ResumeOperationNumber, session.ExpiresAt, session.MayUseLocksUntil) = (0, _remoteLeasesExpireAt, _remoteLeasesExpireAt);
         if (_remoteLeasesExpireAt < NextDeadline) NextDeadline = _remoteLeasesExpireAt;
-        foreach (var entry in _table.LocksOf(id).OrderBy(static entry => entry.Request))
+        foreach (var entry in _table.LocksOf(id).OrderBy(static entry => entry.RequestNumber))
         {
             LockOperation? requested = entry switch
             {
-                { Wanted: null } => null,
-                { Held: null, Wanted: { } first } => new LockOperation.Acquire(id.Number, entry.Request, entry.Queue.Name, first, !entry.IsTryLock, entry.IsCached, entry.Slots, entry.FirstRequestOfWorkUnit),
-                { Wanted: { } other } => new LockOperation.Convert(id.Number, entry.Request, other, Waits: true),
+                { WantedMode: null } => null,
+                { HeldMode: null, WantedMode: { } first } => new LockOperation.Acquire(id.Number, entry.RequestNumber, entry.Queue.Name, first, !entry.IsTryLock, entry.IsCached, entry.SemaphoreSlots, entry.FirstRequestOfWorkUnit),
+                { WantedMode: { } other } => new LockOperation.Convert(id.Number, entry.RequestNumber, other, Waits: true),
             };
-            session.Locks[entry.Request] = new LocalLock(null, requested);
-            if (entry.Held is null) session.InheritedRequests.Add(entry.Request);
+            session.Locks[entry.RequestNumber] = new LocalLock(null, requested);
+            if (entry.HeldMode is null) session.InheritedRequests.Add(entry.RequestNumber);
             ReportEntryState(id, entry, null, effects);
-            if (entry is { Held: not null, Wanted: not null }) session.Locks[entry.Request] = new LocalLock(entry.Held, requested);
+            if (entry is { HeldMode: not null, WantedMode: not null }) session.Locks[entry.RequestNumber] = new LocalLock(entry.HeldMode, requested);
         }
 
         effects.OnLockEvent(new LockEvent(id, 0, LockEventKind.Resumed));
@@ -358,10 +358,10 @@ public sealed partial class LockNode : ILargeTable
     /// <summary>Notifies a session if the mode that it holds differs from the one last reported, and if others are waiting for the lock.</summary>
     private void ReportEntryState(SessionId id, LockEntry entry, LockMode? reportedMode, ILockEffects effects)
     {
-        if (entry.Held is not { } held) return;
+        if (entry.HeldMode is not { } held) return;
         var mayHaveDowngraded = _table.MayBeStale && reportedMode is { } has && !LockModes.IsNoStrongerThan(held, has);   // the client may have downgraded, and a node outside the view may have been granted the difference
-        if (reportedMode != held && !mayHaveDowngraded) NotifySession(new LockEvent(id, entry.Request, LockEventKind.Granted, held, LockModes.HasFencingToken(held) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt), effects);
-        if (entry.IsNotifiedOfWaiter) NotifySession(new LockEvent(id, entry.Request, LockEventKind.Wanted, LockMode.Exclusive), effects);
+        if (reportedMode != held && !mayHaveDowngraded) NotifySession(new LockEvent(id, entry.RequestNumber, LockEventKind.Granted, held, LockModes.HasFencingToken(held) ? entry.FencingToken : 0, entry.Queue.Value, entry.Queue.IsValueInDoubt), effects);
+        if (entry.IsNotifiedOfWaiter) NotifySession(new LockEvent(id, entry.RequestNumber, LockEventKind.Wanted, LockMode.Exclusive), effects);
     }
 
     /// <summary>Reconciles each session with the table after a view change or a lease gap. The table may be stale, so requests that vanished unanswered are resent, and releases are repeated.</summary>
@@ -372,10 +372,10 @@ public sealed partial class LockNode : ILargeTable
         var backlog = _backlog.ToHashSet();
         foreach (var (number, session) in _sessions.Where(static session => !session.Value.HasLostLocks).ToList())
         {
-            var id = IdOf(number);
+            var id = GetSessionId(number);
             session.IsRevoked |= _table.IsRevoked(id);
-            if (session.ResumeOperation <= applied) CompleteMigration(id, session, effects);
-            foreach (var release in _table.LocksOf(id).Where(entry => !session.Locks.ContainsKey(entry.Request)).Select(entry => new LockOperation.Release(number, entry.Request, IsReplay: true)).OrderBy(static release => release.Request).ToList())
+            if (session.ResumeOperationNumber <= applied) CompleteMigration(id, session, effects);
+            foreach (var release in _table.LocksOf(id).Where(entry => !session.Locks.ContainsKey(entry.RequestNumber)).Select(entry => new LockOperation.Release(number, entry.RequestNumber, IsReplay: true)).OrderBy(static release => release.Request).ToList())
             {
                 if (!backlog.Contains(release)) SubmitOrQueue(release, effects);
             }
@@ -385,7 +385,7 @@ public sealed partial class LockNode : ILargeTable
                 var entry = _table.Find(id, request);
                 if (entry is not null) ReportEntryState(id, entry, local.Held, effects);
                 else if (local.Held is not null) NotifySession(new LockEvent(id, request, LockEventKind.Lost), effects);
-                if (entry?.Wanted is null && session.Locks.GetValueOrDefault(request) is { PendingRequest: { } pendingRequest } now && now.OperationNumber <= applied && !SubmitRequest(session, request, now, pendingRequest, effects)) NotifySession(new LockEvent(id, request, LockEventKind.Busy), effects);
+                if (entry?.WantedMode is null && session.Locks.GetValueOrDefault(request) is { PendingRequest: { } pendingRequest } now && now.OperationNumber <= applied && !SubmitRequest(session, request, now, pendingRequest, effects)) NotifySession(new LockEvent(id, request, LockEventKind.Busy), effects);
             }
         }
     }

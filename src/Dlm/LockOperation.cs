@@ -78,22 +78,22 @@ public abstract record LockOperation(uint Session)
     internal static LockOperation? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var (kind, session) = (reader.Byte(), reader.UInt32());
+        var (kind, session) = (reader.ReadByte(), reader.ReadUInt32());
         LockOperation? operation = kind switch
         {
             1 => ReadAcquire(session, ref reader),
-            2 => new Convert(session, reader.UInt64(), (LockMode)reader.Byte(), reader.Flag()),
-            3 => new Release(session, reader.UInt64(), reader.Flag()),
+            2 => new Convert(session, reader.ReadUInt64(), (LockMode)reader.ReadByte(), reader.ReadBoolean()),
+            3 => new Release(session, reader.ReadUInt64(), reader.ReadBoolean()),
             4 => new Close(session),
-            5 => new Use(session, reader.UInt64()),
+            5 => new Use(session, reader.ReadUInt64()),
             6 => ReadBatch(session, ref reader),
-            7 => new Write(session, reader.UInt64(), reader.Blob().ToArray()),
-            8 => new Revoke(session, reader.Node()),
+            7 => new Write(session, reader.ReadUInt64(), reader.ReadBlob().ToArray()),
+            8 => new Revoke(session, reader.ReadNodeId()),
             9 => new Resume(session, ReadSession(ref reader)),
             10 => new Close(session, IsLost: true),
             11 => new Sweep(),
-            12 => new Revoke(session, reader.Node(), reader.UInt64()),
-            13 => new CheckDeadlock(session, reader.UInt64()),
+            12 => new Revoke(session, reader.ReadNodeId(), reader.ReadUInt64()),
+            13 => new CheckDeadlock(session, reader.ReadUInt64()),
             _ => null,
         };
         return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax }) ? operation : null;
@@ -106,8 +106,8 @@ public abstract record LockOperation(uint Session)
     {
         void WriteHeader(byte kind)
         {
-            writer.Byte(kind);
-            writer.UInt32(operation.Session);
+            writer.WriteByte(kind);
+            writer.WriteUInt32(operation.Session);
         }
 
         switch (operation)
@@ -118,34 +118,34 @@ public abstract record LockOperation(uint Session)
                 break;
             case Convert convert:
                 WriteHeader(2);
-                writer.UInt64(convert.Request);
-                writer.Byte((byte)convert.Mode);
-                writer.Flag(convert.Waits);
+                writer.WriteUInt64(convert.Request);
+                writer.WriteByte((byte)convert.Mode);
+                writer.WriteBoolean(convert.Waits);
                 break;
             case Release release:
                 WriteHeader(3);
-                writer.UInt64(release.Request);
-                writer.Flag(release.IsReplay);
+                writer.WriteUInt64(release.Request);
+                writer.WriteBoolean(release.IsReplay);
                 break;
             case Close close: WriteHeader((byte)(close.IsLost ? 10 : 4)); break;
             case Use use:
                 WriteHeader(5);
-                writer.UInt64(use.Request);
+                writer.WriteUInt64(use.Request);
                 break;
             case AcquireBatch batch:
                 WriteHeader(6);
-                writer.UInt16((ushort)batch.Locks.Count);
+                writer.WriteUInt16((ushort)batch.Locks.Count);
                 foreach (var acquire in batch.Locks) WriteAcquire(writer, acquire);
                 break;
             case Write write:
                 WriteHeader(7);
-                writer.UInt64(write.Request);
-                writer.Blob(write.Value);
+                writer.WriteUInt64(write.Request);
+                writer.WriteBlob(write.Value);
                 break;
             case Revoke revoke:
                 WriteHeader((byte)(revoke.Incarnation > 0 ? 12 : 8));
-                writer.Node(revoke.Node);
-                if (revoke.Incarnation > 0) writer.UInt64(revoke.Incarnation);
+                writer.WriteNodeId(revoke.Node);
+                if (revoke.Incarnation > 0) writer.WriteUInt64(revoke.Incarnation);
                 break;
             case Resume resume:
                 WriteHeader(9);
@@ -154,7 +154,7 @@ public abstract record LockOperation(uint Session)
             case Sweep: WriteHeader(11); break;
             case CheckDeadlock check:
                 WriteHeader(13);
-                writer.UInt64(check.Request);
+                writer.WriteUInt64(check.Request);
                 break;
             default: throw new System.Diagnostics.UnreachableException($"unknown operation {operation}");
         }
@@ -162,34 +162,34 @@ public abstract record LockOperation(uint Session)
 
     internal static void WriteSession(StateWriter writer, SessionId session)
     {
-        writer.Node(session.Node);
-        writer.UInt64(session.Incarnation);
-        writer.UInt32(session.Number);
+        writer.WriteNodeId(session.Node);
+        writer.WriteUInt64(session.Incarnation);
+        writer.WriteUInt32(session.Number);
     }
 
-    internal static SessionId ReadSession(ref StateReader reader) => new(reader.Node(), reader.UInt64(), reader.UInt32());
+    internal static SessionId ReadSession(ref StateReader reader) => new(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32());
 
     private static void WriteAcquire(StateWriter writer, Acquire acquire)
     {
-        writer.UInt64(acquire.Request);
-        writer.Text(acquire.Name);
-        writer.Byte((byte)acquire.Mode);
-        writer.Flag(acquire.Waits);
-        writer.Flag(acquire.IsCached);
-        writer.UInt16(acquire.Slots);
-        writer.UInt64(acquire.FirstRequestOfWorkUnit);
+        writer.WriteUInt64(acquire.Request);
+        writer.WriteString(acquire.Name);
+        writer.WriteByte((byte)acquire.Mode);
+        writer.WriteBoolean(acquire.Waits);
+        writer.WriteBoolean(acquire.IsCached);
+        writer.WriteUInt16(acquire.Slots);
+        writer.WriteUInt64(acquire.FirstRequestOfWorkUnit);
     }
 
     private static Acquire? ReadAcquire(uint session, ref StateReader reader)
     {
-        var acquire = new Acquire(session, reader.UInt64(), reader.Text(), (LockMode)reader.Byte(), reader.Flag(), reader.Flag(), reader.UInt16(), reader.UInt64());
+        var acquire = new Acquire(session, reader.ReadUInt64(), reader.ReadString(), (LockMode)reader.ReadByte(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadUInt16(), reader.ReadUInt64());
         return IsValidName(acquire.Name) && acquire is { Mode: <= LockMode.Exclusive, Slots: > 0 } ? acquire : null;
     }
 
     private static AcquireBatch? ReadBatch(uint session, ref StateReader reader)
     {
         var locks = new List<Acquire>();
-        for (var left = reader.UInt16(); left > 0 && !reader.HasFailed; left--)
+        for (var left = reader.ReadUInt16(); left > 0 && !reader.HasFailed; left--)
         {
             if (ReadAcquire(session, ref reader) is not { } acquire) return null;
             locks.Add(acquire);

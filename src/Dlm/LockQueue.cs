@@ -9,23 +9,23 @@ internal sealed class LockQueue(string name)
 
     public string Name { get; } = name;
 
-    /// <summary>The current holders. A holder that waits for a different mode is also in <see cref="Converting"/>.</summary>
+    /// <summary>The current holders. A holder that waits for a different mode is also in <see cref="PendingConversions"/>.</summary>
     public ref EntryList Holders => ref _holders;
 
     /// <summary>The waiters that hold nothing yet, in FIFO order.</summary>
-    public ref EntryList Waiting => ref _waiting;
+    public ref EntryList Waiters => ref _waiting;
 
-    /// <summary>The holders that wait for a different mode, in FIFO order. They are served before <see cref="Waiting"/>.</summary>
-    public IReadOnlyCollection<LockEntry> Converting => _converting?.All ?? (IReadOnlyCollection<LockEntry>)[];
+    /// <summary>The holders that wait for a different mode, in FIFO order. They are served before <see cref="Waiters"/>.</summary>
+    public IReadOnlyCollection<LockEntry> PendingConversions => _converting?.All ?? (IReadOnlyCollection<LockEntry>)[];
 
     /// <summary>The number of holders and waiters.</summary>
-    public int Count { get; set; }
+    public int EntryCount { get; set; }
 
     /// <summary>True if the lock has no holders or waiters.</summary>
-    public bool IsEmpty => Count == 0;
+    public bool IsEmpty => EntryCount == 0;
 
     /// <summary>The next entry to be served; null if none is waiting.</summary>
-    public LockEntry? Next => _converting?.First ?? _waiting.First;
+    public LockEntry? NextWaiter => _converting?.First ?? _waiting.First;
 
     /// <summary>The last era in which a sole exclusive holder released the lock after holding it without interruption. During that era no node outside the view can hold the lock.</summary>
     public ulong ReleasedInEra { get; set; }
@@ -34,7 +34,7 @@ internal sealed class LockQueue(string name)
     public byte[] Value { get; set; } = [];
 
     /// <summary>True if a holder that could have changed <see cref="Value"/> was lost.</summary>
-    public bool IsInDoubt { get; set; }
+    public bool IsValueInDoubt { get; set; }
 
     /// <summary>True if the lock has waiters, or is kept only to record that it is free. The table re-evaluates such locks when a view starts and when all earlier leases have expired.</summary>
     public bool NeedsReevaluation { get; set; }
@@ -43,15 +43,15 @@ internal sealed class LockQueue(string name)
     public bool BlocksConversion(LockMode held) => _converting?.IsBlockedBy(held) ?? false;
 
     /// <summary>Returns the waiters that are ahead of the given entry, nearest first.</summary>
-    public IEnumerable<LockEntry> Before(LockEntry entry)
+    public IEnumerable<LockEntry> GetEntriesAhead(LockEntry entry)
     {
-        if (entry.Held is null)
+        if (entry.HeldMode is null)
         {
-            foreach (var other in _waiting.Before(entry)) yield return other;
+            foreach (var other in _waiting.GetEntriesAhead(entry)) yield return other;
         }
 
         if (_converting is null) yield break;
-        foreach (var other in _converting.Before(entry)) yield return other;
+        foreach (var other in _converting.GetEntriesAhead(entry)) yield return other;
     }
 
     public void BeginConverting(LockEntry entry) => (_converting ??= new ConvertingHolders()).Add(entry);
@@ -70,13 +70,13 @@ internal sealed class LockQueue(string name)
     /// <param name="ignoresCached">True to treat cached locks as released.</param>
     public bool IsFreeFor(LockEntry entry, LockMode mode, ref long steps, bool ignoresCached = false)
     {
-        var slots = entry.Held is null ? entry.Slots : 1;   // a conversion cannot share slots
+        var slots = entry.HeldMode is null ? entry.SemaphoreSlots : 1;   // a conversion cannot share slots
         var conflicting = 0;
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             steps++;
-            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode) || (ignoresCached && holder is { IsCached: true, Owner.IsLost: false })) continue;   // holders have Held set
-            if (holder.Slots == 1 || ++conflicting >= slots) return false;
+            if (holder == entry || LockModes.AreCompatible(holder.HeldMode!.Value, mode) || (ignoresCached && holder is { IsCached: true, Owner.HasNodeLeftView: false })) continue;   // holders have Held set
+            if (holder.SemaphoreSlots == 1 || ++conflicting >= slots) return false;
         }
 
         return true;
@@ -90,14 +90,14 @@ internal sealed class LockQueue(string name)
             steps++;
 
             // The entry's own hold is proof only for a mode that is no stronger than the one it has.
-            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value))) return true;   // holders have Held set
+            if (holder is { Owner.HasNodeLeftView: false, SemaphoreSlots: 1 } && LockModes.HasFencingToken(holder.HeldMode!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.HeldMode.Value))) return true;   // holders have Held set
         }
 
         return false;
     }
 
     /// <summary>Orders locks by ordinal name comparison, which is the same on every node.</summary>
-    public sealed class ByName : IComparer<LockQueue>
+    public sealed class NameComparer : IComparer<LockQueue>
     {
         public int Compare(LockQueue? x, LockQueue? y) => string.CompareOrdinal(x?.Name, y?.Name);
     }
@@ -118,7 +118,7 @@ internal struct EntryList
     }
 
     /// <summary>Returns the entries ahead of the given one, nearest first. The entry must be in this list.</summary>
-    public readonly IEnumerable<LockEntry> Before(LockEntry entry)
+    public readonly IEnumerable<LockEntry> GetEntriesAhead(LockEntry entry)
     {
         while (entry != First)
         {
@@ -172,7 +172,7 @@ internal sealed class ConvertingHolders
     }
 
     /// <summary>Returns the entries ahead of the given one, nearest first. Returns all entries if the given one is not converting.</summary>
-    public IEnumerable<LockEntry> Before(LockEntry entry)
+    public IEnumerable<LockEntry> GetEntriesAhead(LockEntry entry)
     {
         var node = _nodes.TryGetValue(entry, out var own) ? own.Previous : _queue.Last;
         for (; node is not null; node = node.Previous) yield return node.Value;
@@ -181,13 +181,13 @@ internal sealed class ConvertingHolders
     public void Add(LockEntry entry)
     {
         _nodes.Add(entry, _queue.AddLast(entry));
-        _countsByMode[(int)entry.Wanted!.Value]++;   // a converting entry has Wanted set
+        _countsByMode[(int)entry.WantedMode!.Value]++;   // a converting entry has Wanted set
     }
 
     public void Remove(LockEntry entry)
     {
         if (!_nodes.Remove(entry, out var node)) return;
         _queue.Remove(node);
-        _countsByMode[(int)entry.Wanted!.Value]--;   // Wanted is cleared only after this call
+        _countsByMode[(int)entry.WantedMode!.Value]--;   // Wanted is cleared only after this call
     }
 }

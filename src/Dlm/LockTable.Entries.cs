@@ -8,10 +8,10 @@ internal sealed partial class LockTable
     private void Add(LockEntry entry)
     {
         entry.Owner.Add(entry);
-        entry.Queue.Count++;
-        Count++;
-        if (entry.Wanted is not null) _waiterCount++;
-        if (entry.Held is null) entry.Queue.Waiting.Add(entry);
+        entry.Queue.EntryCount++;
+        EntryCount++;
+        if (entry.WantedMode is not null) _waiterCount++;
+        if (entry.HeldMode is null) entry.Queue.Waiters.Add(entry);
         else entry.Queue.Holders.Add(entry);
     }
 
@@ -19,15 +19,15 @@ internal sealed partial class LockTable
     {
         SaveForSnapshot(entry.Queue);
         entry.Queue.EndConverting(entry);
-        if (entry.Held is null) entry.Queue.Waiting.Remove(entry);
+        if (entry.HeldMode is null) entry.Queue.Waiters.Remove(entry);
         else entry.Queue.Holders.Remove(entry);
         SetWantedMode(entry, null);
-        _steps++;
-        entry.Queue.Count--;
-        Count--;
+        _entryVisitCount++;
+        entry.Queue.EntryCount--;
+        EntryCount--;
         entry.Owner.Remove(entry);
         if (entry.Owner.Locks.Count > 0) return;
-        if (entry.Owner.HasEnded) _ended.Remove(entry.Owner);
+        if (entry.Owner.HasEnded) _endedSessions.Remove(entry.Owner);
         else _owners.Remove(entry.Owner.Id);
     }
 
@@ -40,8 +40,8 @@ internal sealed partial class LockTable
 
     private void SetWantedMode(LockEntry entry, LockMode? mode)
     {
-        _waiterCount += (mode is null ? 0 : 1) - (entry.Wanted is null ? 0 : 1);
-        entry.Wanted = mode;
+        _waiterCount += (mode is null ? 0 : 1) - (entry.WantedMode is null ? 0 : 1);
+        entry.WantedMode = mode;
     }
 
     /// <summary>Removes all entries of a session. Waiters are served only after every session that ends at this log position is removed, so that grants do not depend on iteration order.</summary>
@@ -53,13 +53,13 @@ internal sealed partial class LockTable
     /// <summary>Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but removes only held locks. They are not marked as free, because another session may have acquired them and may still hold them.</summary>
     private void RemoveHeldLocks(LockOwner owner)
     {
-        foreach (var entry in owner.Locks.Values.Where(static entry => entry.Held is not null).ToList()) EndEntry(entry, isClosedCleanly: false, isKnownToBeFree: false);
+        foreach (var entry in owner.Locks.Values.Where(static entry => entry.HeldMode is not null).ToList()) EndEntry(entry, isClosedCleanly: false, isKnownToBeFree: false);
     }
 
     private void EndEntry(LockEntry entry, bool isClosedCleanly, bool isKnownToBeFree = true)
     {
         Remove(entry);
-        if (isKnownToBeFree && entry is { Held: LockMode.Exclusive, Slots: 1, Owner.IsLost: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
+        if (isKnownToBeFree && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
         if (!isClosedCleanly) MarkValueInDoubt(entry);
         SetNeedsReevaluation(entry.Queue, needsReevaluation: true);
     }
@@ -67,18 +67,18 @@ internal sealed partial class LockTable
     /// <summary>Marks the lock value as in doubt if this holder could have changed it. In protocol version 0, an empty value is never in doubt.</summary>
     private void MarkValueInDoubt(LockEntry entry)
     {
-        if (entry.Held is LockMode.ProtectedWrite or LockMode.Exclusive && (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || entry.Queue.Value.Length > 0)) entry.Queue.IsInDoubt = true;
+        if (entry.HeldMode is LockMode.ProtectedWrite or LockMode.Exclusive && (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || entry.Queue.Value.Length > 0)) entry.Queue.IsValueInDoubt = true;
     }
 
     /// <summary>Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but cancels only waiting requests and conversions.</summary>
     private void CancelWaiting(LockOwner owner)
     {
-        foreach (var entry in owner.Locks.Values.Where(static entry => entry.Wanted is not null).ToList()) CancelWaiting(entry);
+        foreach (var entry in owner.Locks.Values.Where(static entry => entry.WantedMode is not null).ToList()) CancelWaiting(entry);
     }
 
     private void CancelWaiting(LockEntry entry)
     {
-        if (entry.Held is null) Remove(entry);
+        if (entry.HeldMode is null) Remove(entry);
         else StopWaiting(entry);
         SetNeedsReevaluation(entry.Queue, needsReevaluation: true);
     }

@@ -22,7 +22,7 @@ internal sealed partial class LockTable
     private readonly record struct UndoRecord(LogPosition Position, LockOwner Owner, NodeId ConflictingNode, Action Undo);
 
     /// <summary>Starts recording undo information, because the view is ending.</summary>
-    public void Suspend() => _isViewEnding = ProtocolVersion >= ProtocolFeatures.LockSessionState;
+    public void BeginRecordingUndo() => _isViewEnding = ProtocolVersion >= ProtocolFeatures.LockSessionState;
 
     /// <summary>Rolls back what the sessions of the next view's members received after a log position. Grants to other sessions stay, because their nodes may have reported them.</summary>
     /// <param name="position">The last position that any member delivered in the regular view.</param>
@@ -48,7 +48,7 @@ internal sealed partial class LockTable
     private void RecordUndo(LockEntry entry)
     {
         if (!_isViewEnding) return;
-        var (held, slots, token) = (entry.Held, entry.Slots, entry.Token);
+        var (held, slots, token) = (entry.HeldMode, entry.SemaphoreSlots, entry.FencingToken);
         _undoLog.Add(new UndoRecord(_position, entry.Owner, default, () => UndoGrant(entry, held, slots, token)));
     }
 
@@ -60,14 +60,14 @@ internal sealed partial class LockTable
 
     private void UndoGrant(LockEntry entry, LockMode? held, ushort slots, ulong token)
     {
-        if (entry.Owner.Locks.GetValueOrDefault(entry.Request) != entry) return;   // the lock has been released since
-        var mode = entry.Held;
+        if (entry.Owner.Locks.GetValueOrDefault(entry.RequestNumber) != entry) return;   // the lock has been released since
+        var mode = entry.HeldMode;
         StopWaiting(entry);
-        (entry.Held, entry.Slots, entry.Token) = (held, slots, token);
+        (entry.HeldMode, entry.SemaphoreSlots, entry.FencingToken) = (held, slots, token);
         if (held is null)
         {
             entry.Queue.Holders.Remove(entry);
-            entry.Queue.Waiting.AddFirst(entry);
+            entry.Queue.Waiters.AddFirst(entry);
             SetWantedMode(entry, mode);
         }
 

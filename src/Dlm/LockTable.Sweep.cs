@@ -13,10 +13,10 @@ internal sealed partial class LockTable
 {
     private const int ReportedNamesMax = 3;
 
-    private readonly HashSet<LockOwner> _ended = [];   // ended sessions that still have entries to sweep
-    private string? _sweptUpTo;                        // the last name swept; null if no sweep is in progress
+    private readonly HashSet<LockOwner> _endedSessions = [];   // ended sessions that still have entries to sweep
+    private string? _lastSweptLockName;                        // the last name swept; null if no sweep is in progress
     private bool _needsAnotherSweep;                         // more was marked during the sweep, so another pass is needed
-    private int _grantsLeft;
+    private int _grantsLeftInStep;
     private int _waiterCount;
 
     /// <summary>The maximum number of locks released or granted in one step.</summary>
@@ -26,33 +26,33 @@ internal sealed partial class LockTable
     public int NamesPerSweep { get; init; } = 1000;
 
     /// <summary>True while a sweep is in progress. Every operation advances it, whatever its kind.</summary>
-    public bool IsSweeping => _sweptUpTo is not null;
+    public bool IsSweeping => _lastSweptLockName is not null;
 
     private void BeginSweep()
     {
-        if (_sweptUpTo is null) _sweptUpTo = "";
+        if (_lastSweptLockName is null) _lastSweptLockName = "";
         else _needsAnotherSweep = true;
     }
 
     private void Sweep()
     {
-        if (_sweptUpTo is null) return;
+        if (_lastSweptLockName is null) return;
         List<LockQueue> names = [];
         var count = 0;
-        foreach (var queue in QueuesAfter(_sweptUpTo))
+        foreach (var queue in QueuesAfter(_lastSweptLockName))
         {
             names.Add(queue);
             if (!queue.IsEmpty && ++count == NamesPerSweep) break;   // empty queues are not in snapshots, so counting them would make replicas diverge
         }
 
-        (_sweptUpTo, _needsAnotherSweep) = count == NamesPerSweep ? (names[^1].Name, _needsAnotherSweep) : (_needsAnotherSweep ? "" : null, false);
+        (_lastSweptLockName, _needsAnotherSweep) = count == NamesPerSweep ? (names[^1].Name, _needsAnotherSweep) : (_needsAnotherSweep ? "" : null, false);
         foreach (var queue in names) Sweep(queue);
     }
 
     private void Sweep(LockQueue queue)
     {
-        _steps += queue.Count;
-        foreach (var entry in queue.Holders.All.Concat(queue.Waiting.All).Where(static entry => entry.Owner.HasEnded || entry is { Owner.IsLost: true, Wanted: not null }).ToList())
+        _entryVisitCount += queue.EntryCount;
+        foreach (var entry in queue.Holders.All.Concat(queue.Waiters.All).Where(static entry => entry.Owner.HasEnded || entry is { Owner.HasNodeLeftView: true, WantedMode: not null }).ToList())
         {
             if (entry.Owner.HasEnded) EndEntry(entry, entry.Owner.IsClosedCleanly);
             else CancelWaiting(entry);
@@ -62,12 +62,12 @@ internal sealed partial class LockTable
     }
 
     /// <summary>Marks a session as ended. The sweep later removes its entries and serves their waiters.</summary>
-    private void MarkEnded(LockOwner owner, bool isClosedCleanly)
+    private void MarkSessionEnded(LockOwner owner, bool isClosedCleanly)
     {
         owner.SaveForSnapshot(_snapshotNumber);
         (owner.HasEnded, owner.IsClosedCleanly) = (true, isClosedCleanly);
         _owners.Remove(owner.Id);   // a client that reuses this session id starts with no locks
-        _ended.Add(owner);
+        _endedSessions.Add(owner);
         BeginSweep();
     }
 
@@ -78,7 +78,7 @@ internal sealed partial class LockTable
         foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) RecordFreedLocks(lost.Key, lost, isBulk);
         foreach (var owner in owners)
         {
-            if (isBulk && hasEnded(owner)) MarkEnded(owner, isClosedCleanly: false);
+            if (isBulk && hasEnded(owner)) MarkSessionEnded(owner, isClosedCleanly: false);
             else if (hasEnded(owner)) RemoveSessionEntries(owner);
             else if (!isBulk) CancelWaiting(owner);
         }
@@ -88,9 +88,9 @@ internal sealed partial class LockTable
 
     private void RecordFreedLocks(NodeId node, IEnumerable<LockOwner> owners, bool isBulk)
     {
-        List<string> held = isBulk ? [] : [.. owners.SelectMany(static owner => owner.Locks.Values).Where(static entry => entry.Held is not null).Select(static entry => entry.Queue.Name).Order(StringComparer.Ordinal)];
+        List<string> held = isBulk ? [] : [.. owners.SelectMany(static owner => owner.Locks.Values).Where(static entry => entry.HeldMode is not null).Select(static entry => entry.Queue.Name).Order(StringComparer.Ordinal)];
         var count = isBulk ? owners.Sum(static owner => owner.Locks.Count) : held.Count;
-        if (count > 0) Freed.Add(new FreedLocks(node, count, [.. held.Take(ReportedNamesMax)]));
+        if (count > 0) LocksFreedByFailures.Add(new LocksFreedByDaemonFailure(node, count, [.. held.Take(ReportedNamesMax)]));
     }
 
     /// <summary>Re-evaluates every lock that has waiters, or starts a sweep if there are too many.</summary>
@@ -106,6 +106,6 @@ internal sealed partial class LockTable
     private void BeginStep(LogPosition position)
     {
         _position = position;
-        _grantsLeft = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease ? LocksPerStepMax : int.MaxValue;
+        _grantsLeftInStep = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease ? LocksPerStepMax : int.MaxValue;
     }
 }

@@ -12,29 +12,29 @@ namespace Membership.Dlm;
 /// </remarks>
 internal sealed partial class LockTable
 {
-    private readonly SortedSet<LockQueue> _queues = new(new LockQueue.ByName());
-    private readonly SortedSet<LockQueue> _needingReevaluation = new(new LockQueue.ByName());
+    private readonly SortedSet<LockQueue> _queues = new(new LockQueue.NameComparer());
+    private readonly SortedSet<LockQueue> _needingReevaluation = new(new LockQueue.NameComparer());
     private readonly Dictionary<SessionId, LockOwner> _owners = [];
-    private readonly DeadlockDetector _deadlocks = new();
+    private readonly DeadlockDetector _deadlockDetector = new();
     private readonly SortedDictionary<NodeId, ulong> _incarnations = [];
 
     private LogPosition _position;
     private ulong _viewStartEra;   // the view's first era; later eras within the view do not change the membership
     private bool _mayBeHeldOutsideIndefinitely;
-    private long _steps;
+    private long _entryVisitCount;
 
     /// <summary>The cluster protocol version that governs the table's decisions, the same on all members. 0 is the behaviour of the first release with locks.</summary>
     public uint ProtocolVersion
     {
         get;
-        set => field = _deadlocks.ProtocolVersion = value;
+        set => field = _deadlockDetector.ProtocolVersion = value;
     }
 
     /// <summary>The events to deliver to sessions. The reader clears the list.</summary>
-    public List<LockEvent> Events { get; } = [];
+    public List<LockEvent> PendingEvents { get; } = [];
 
     /// <summary>The locks released because of daemon failures since the reader last cleared the list.</summary>
-    public List<FreedLocks> Freed { get; } = [];
+    public List<LocksFreedByDaemonFailure> LocksFreedByFailures { get; } = [];
 
     /// <summary>True if all earlier leases have expired, so no node outside the view holds a lock.</summary>
     public bool EarlierLeasesExpired { get; private set; }
@@ -50,13 +50,13 @@ internal sealed partial class LockTable
     public bool IsEmpty => _queues.Count == 0;
 
     /// <summary>The total number of entries, both holders and waiters.</summary>
-    public int Count { get; private set; }
+    public int EntryCount { get; private set; }
 
     /// <summary>The number of entries that wait for a grant or a conversion.</summary>
     public int WaiterCount => _waiterCount;
 
     /// <summary>The number of times that the table has visited or changed an entry, as a measure of cost.</summary>
-    public long Steps => _steps + _deadlocks.Steps;
+    public long EntryVisitCount => _entryVisitCount + _deadlockDetector.VisitedEntryCount;
 
     /// <summary>Returns the locks whose names sort after the given one, in ascending order.</summary>
     public IEnumerable<LockQueue> QueuesAfter(string name) =>
@@ -84,18 +84,18 @@ internal sealed partial class LockTable
     {
         BeginStep(position);
         _viewStartEra = position.Era;
-        (EarlierLeasesExpired, _mayBeHeldOutsideIndefinitely, _sweptUpTo, _needsAnotherSweep) = (earlierLeasesExpired, false, null, false);
+        (EarlierLeasesExpired, _mayBeHeldOutsideIndefinitely, _lastSweptLockName, _needsAnotherSweep) = (earlierLeasesExpired, false, null, false);
         ClearUndoLog();
-        if (_ended.Count > 0) BeginSweep();
+        if (_endedSessions.Count > 0) BeginSweep();
         _incarnations.Clear();
         foreach (var (node, incarnation) in members) _incarnations[node] = incarnation;
-        foreach (var owner in _owners.Values) owner.IsLost = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
-        MayBeStale = ProtocolVersion >= ProtocolFeatures.StaleLockTable && !earlierLeasesExpired && sessions.Any(session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.Held is not null));
-        foreach (var owner in _ended) owner.IsLost = true;   // another session may have held these locks since
+        foreach (var owner in _owners.Values) owner.HasNodeLeftView = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
+        MayBeStale = ProtocolVersion >= ProtocolFeatures.StaleLockTable && !earlierLeasesExpired && sessions.Any(session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.HeldMode is not null));
+        foreach (var owner in _endedSessions) owner.HasNodeLeftView = true;   // another session may have held these locks since
         foreach (var owner in _owners.Values.Where(owner => interrupted.Contains(owner.Id)).ToList()) RemoveHeldLocks(owner);
 
         // If a member no longer reports one of its sessions, that session's lease has expired. Sessions of other daemons keep their locks until all earlier leases have expired.
-        EndLostSessions([.. _owners.Values.Where(static owner => owner.IsLost)], owner => earlierLeasesExpired || (_incarnations.TryGetValue(owner.Id.Node, out var incarnation) && incarnation == owner.Id.Incarnation));
+        EndLostSessions([.. _owners.Values.Where(static owner => owner.HasNodeLeftView)], owner => earlierLeasesExpired || (_incarnations.TryGetValue(owner.Id.Node, out var incarnation) && incarnation == owner.Id.Incarnation));
         ServeAllWaiters();
     }
 
@@ -104,7 +104,7 @@ internal sealed partial class LockTable
     {
         BeginStep(position);
         (EarlierLeasesExpired, MayBeStale) = (true, false);
-        EndLostSessions([.. _owners.Values.Where(static owner => owner.IsLost)], static _ => true);
+        EndLostSessions([.. _owners.Values.Where(static owner => owner.HasNodeLeftView)], static _ => true);
         ServeAllWaiters();
     }
 
@@ -122,36 +122,36 @@ internal sealed partial class LockTable
         Sweep();
         if (!_incarnations.TryGetValue(sender, out var incarnation)) return;   // the sender has left the view, and its sessions with it
         var session = new SessionId(sender, incarnation, operation.Session);
-        _deadlocks.Reset();
+        _deadlockDetector.Reset();
         switch (operation)
         {
             case LockOperation.Acquire acquire: Acquire(session, acquire); break;
             case LockOperation.AcquireBatch batch:
                 foreach (var acquire in batch.Locks) Acquire(session, acquire);
                 break;
-            case LockOperation.Convert convert when Find(session, convert.Request) is { Held: not null, Wanted: null } entry: Convert(entry, convert); break;
-            case LockOperation.Convert convert when ProtocolVersion >= ProtocolFeatures.LockConversionCancel && Find(session, convert.Request) is { Held: { } held } entry && held == convert.Mode: CancelConversion(entry, held); break;
+            case LockOperation.Convert convert when Find(session, convert.Request) is { HeldMode: not null, WantedMode: null } entry: ConvertLockMode(entry, convert); break;
+            case LockOperation.Convert convert when ProtocolVersion >= ProtocolFeatures.LockConversionCancel && Find(session, convert.Request) is { HeldMode: { } held } entry && held == convert.Mode: CancelConversion(entry, held); break;
             case LockOperation.Release release when Find(session, release.Request) is { } entry: Release(entry, release.IsReplay); break;
             case LockOperation.CheckDeadlock check when ProtocolVersion >= ProtocolFeatures.DeadlockRecheck && Find(session, check.Request) is { IsWaitingFirstLock: true } entry: BreakDeadlocks(entry); break;
-            case LockOperation.Use use when Find(session, use.Request) is { IsCached: true } entry: Use(entry); break;
-            case LockOperation.Write write when Find(session, write.Request) is { Held: LockMode.ProtectedWrite or LockMode.Exclusive } entry:
+            case LockOperation.Use use when Find(session, use.Request) is { IsCached: true } entry: MarkCachedLockInUse(entry); break;
+            case LockOperation.Write write when Find(session, write.Request) is { HeldMode: LockMode.ProtectedWrite or LockMode.Exclusive } entry:
                 SaveForSnapshot(entry.Queue);
-                (entry.Queue.Value, entry.Queue.IsInDoubt) = (write.Value, false);
+                (entry.Queue.Value, entry.Queue.IsValueInDoubt) = (write.Value, false);
                 break;
             case LockOperation.Close close when (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || !close.IsLost) && _owners.TryGetValue(session, out var owner):
-                Close(owner, isClosedCleanly: ProtocolVersion >= ProtocolFeatures.LockValueInDoubt && !close.IsLost);
+                CloseSession(owner, isClosedCleanly: ProtocolVersion >= ProtocolFeatures.LockValueInDoubt && !close.IsLost);
                 break;
-            case LockOperation.Revoke revoke when _incarnations.TryGetValue(revoke.Node, out var targetIncarnation) && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation): Revoke(new SessionId(revoke.Node, targetIncarnation, revoke.Session)); break;
-            case LockOperation.Resume resume: Resume(session, resume.Former); break;
+            case LockOperation.Revoke revoke when _incarnations.TryGetValue(revoke.Node, out var targetIncarnation) && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation): RevokeSession(new SessionId(revoke.Node, targetIncarnation, revoke.Session)); break;
+            case LockOperation.Resume resume: MigrateSession(session, resume.Former); break;
             default: break;   // the operation refers to a lock or session that has ended
         }
     }
 
-    private void Close(LockOwner owner, bool isClosedCleanly)
+    private void CloseSession(LockOwner owner, bool isClosedCleanly)
     {
         if (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && owner.Locks.Count > LocksPerStepMax)
         {
-            MarkEnded(owner, isClosedCleanly);
+            MarkSessionEnded(owner, isClosedCleanly);
             return;
         }
 
@@ -160,7 +160,7 @@ internal sealed partial class LockTable
         foreach (var queue in names.Order(_queues.Comparer)) ServeWaiters(queue);
     }
 
-    private void Revoke(SessionId session)
+    private void RevokeSession(SessionId session)
     {
         if (_owners.TryGetValue(session, out var owner))
         {
@@ -168,14 +168,14 @@ internal sealed partial class LockTable
             owner.IsRevoked = true;
         }
 
-        Events.Add(new LockEvent(session, 0, LockEventKind.Revoked));
+        PendingEvents.Add(new LockEvent(session, 0, LockEventKind.Revoked));
     }
 
     /// <summary>
     /// Migrates a client's locks to its new session on another node. The old node must still be a member, because then any release that it makes goes through the same total order.
     /// A node outside the view might be in a partition that still has quorum, expire the session and reassign its locks.
     /// </summary>
-    private void Resume(SessionId session, SessionId former)
+    private void MigrateSession(SessionId session, SessionId former)
     {
         if (!_owners.ContainsKey(session) && _incarnations.TryGetValue(former.Node, out var incarnation) && incarnation == former.Incarnation && _owners.TryGetValue(former, out var owner) && !owner.IsRevoked)
         {
@@ -183,10 +183,10 @@ internal sealed partial class LockTable
             _owners.Remove(former);
             (_owners[session], owner.Id) = (owner, session);
             RecordUndo(owner, former);
-            Events.Add(new LockEvent(former, 0, LockEventKind.Lost));
+            PendingEvents.Add(new LockEvent(former, 0, LockEventKind.Lost));
         }
 
-        Events.Add(new LockEvent(session, 0, LockEventKind.Resumed));
+        PendingEvents.Add(new LockEvent(session, 0, LockEventKind.Resumed));
     }
 
     private void Acquire(SessionId session, LockOperation.Acquire requested)
@@ -197,42 +197,42 @@ internal sealed partial class LockTable
         if (_queues.TryGetValue(queue, out var known)) queue = known;
         else _queues.Add(queue);
         SaveForSnapshot(queue);
-        var isFirst = queue.Next is null;
-        var entry = new LockEntry(queue, owner, requested.Request) { Wanted = requested.Mode, IsCached = requested.IsCached, IsTryLock = !requested.Waits, Slots = requested.Slots, FirstRequestOfWorkUnit = requested.FirstRequestOfWorkUnit };
+        var isFirst = queue.NextWaiter is null;
+        var entry = new LockEntry(queue, owner, requested.Request) { WantedMode = requested.Mode, IsCached = requested.IsCached, IsTryLock = !requested.Waits, SemaphoreSlots = requested.Slots, FirstRequestOfWorkUnit = requested.FirstRequestOfWorkUnit };
         Add(entry);
-        if (!requested.Waits && !isFirst && !MayQueueTryLock(entry)) Refuse(entry, LockEventKind.Busy);
-        else if (!requested.Waits) _deadlocks.Reset();   // a try-lock may wait without having been searched, which invalidates the cache
-        else if ((ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || !isFirst || !CanGrant(entry, requested.Mode)) && _deadlocks.FindCycle(entry) is { } cycle) Refuse(entry, LockEventKind.Deadlock, cycle.Description);   // an immediate grant cannot deadlock
+        if (!requested.Waits && !isFirst && !MayQueueTryLock(entry)) RefuseRequest(entry, LockEventKind.Busy);
+        else if (!requested.Waits) _deadlockDetector.Reset();   // a try-lock may wait without having been searched, which invalidates the cache
+        else if ((ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || !isFirst || !CanGrant(entry, requested.Mode)) && _deadlockDetector.FindCycle(entry) is { } cycle) RefuseRequest(entry, LockEventKind.Deadlock, cycle.Description);   // an immediate grant cannot deadlock
         ServeWaiters(queue);
     }
 
     /// <summary>Returns true if all earlier waiters are try-locks for the same shareable mode. They are no reason to refuse this try-lock as busy.</summary>
     private bool MayQueueTryLock(LockEntry entry)
     {
-        if (ProtocolVersion < ProtocolFeatures.QueuedTryLock || entry.Queue.Converting.Count > 0) return false;
+        if (ProtocolVersion < ProtocolFeatures.QueuedTryLock || entry.Queue.PendingConversions.Count > 0) return false;
         var last = entry.Previous!;   // the entry is not first, and its predecessor passed the same check
-        var (mode, isShared) = (entry.Wanted!.Value, entry.Slots > 1 || LockModes.AreCompatible(entry.Wanted.Value, entry.Wanted.Value));   // a try-lock has Wanted set
-        return isShared && last.IsTryLock && (last.Wanted, last.Slots) == (mode, entry.Slots) && IsUndecided(entry);
+        var (mode, isShared) = (entry.WantedMode!.Value, entry.SemaphoreSlots > 1 || LockModes.AreCompatible(entry.WantedMode.Value, entry.WantedMode.Value));   // a try-lock has Wanted set
+        return isShared && last.IsTryLock && (last.WantedMode, last.SemaphoreSlots) == (mode, entry.SemaphoreSlots) && IsTryLockUndecided(entry);
     }
 
-    private void Convert(LockEntry entry, LockOperation.Convert requested)
+    private void ConvertLockMode(LockEntry entry, LockOperation.Convert requested)
     {
         var queue = entry.Queue;
         SaveForSnapshot(queue);
 
         // Conversion deadlock: an earlier conversion waits for this entry's held mode, and this one would queue behind it.
-        var isDeadlock = queue.BlocksConversion(entry.Held!.Value);   // a converting entry has Held set
+        var isDeadlock = queue.BlocksConversion(entry.HeldMode!.Value);   // a converting entry has Held set
         SetWantedMode(entry, requested.Mode);
-        if (queue.Converting.Count == 0 && CanGrant(entry, requested.Mode))
+        if (queue.PendingConversions.Count == 0 && CanGrant(entry, requested.Mode))
         {
             Grant(entry, requested.Mode);
             BreakDeadlocks(entry);
         }
-        else if (!requested.Waits || isDeadlock) Refuse(entry, requested.Waits ? LockEventKind.Deadlock : LockEventKind.Busy);
+        else if (!requested.Waits || isDeadlock) RefuseRequest(entry, requested.Waits ? LockEventKind.Deadlock : LockEventKind.Busy);
         else
         {
             queue.BeginConverting(entry);
-            if (_deadlocks.FindCycle(entry) is { } cycle) Refuse(entry, LockEventKind.Deadlock, cycle.Description);
+            if (_deadlockDetector.FindCycle(entry) is { } cycle) RefuseRequest(entry, LockEventKind.Deadlock, cycle.Description);
         }
 
         ServeWaiters(queue);
@@ -251,14 +251,14 @@ internal sealed partial class LockTable
     /// <param name="isReplay">True if this repeats an earlier release; see <see cref="LockOperation.Release"/>.</param>
     private void Release(LockEntry entry, bool isReplay)
     {
-        if (!isReplay && entry is { Held: LockMode.Exclusive, Slots: 1, Owner.IsLost: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
+        if (!isReplay && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
         if (isReplay && ProtocolVersion >= ProtocolFeatures.LockValueInDoubt) MarkValueInDoubt(entry);
         Remove(entry);
         ServeWaiters(entry.Queue);
     }
 
     /// <summary>Marks a cached lock as in use. Waiters now depend on the holder's work unit, which may complete a deadlock cycle.</summary>
-    private void Use(LockEntry entry)
+    private void MarkCachedLockInUse(LockEntry entry)
     {
         SaveForSnapshot(entry.Queue);
         entry.IsCached = false;
@@ -269,9 +269,9 @@ internal sealed partial class LockTable
     /// <summary>Breaks deadlocks after an entry has gained waiters. Refuses each waiting request of the entry's work unit that is part of a cycle.</summary>
     private void BreakDeadlocks(LockEntry entry)
     {
-        foreach (var cycle in _deadlocks.FindAllCycles(entry))
+        foreach (var cycle in _deadlockDetector.FindAllCycles(entry))
         {
-            Refuse(cycle.Victim, LockEventKind.Deadlock, cycle.Description);
+            RefuseRequest(cycle.Victim, LockEventKind.Deadlock, cycle.Description);
             ServeWaiters(cycle.Victim.Queue);
         }
     }
@@ -281,44 +281,44 @@ internal sealed partial class LockTable
 
     /// <summary>Returns true if no holder inside or outside the view can conflict with granting this mode (DLM-1).</summary>
     private bool CanGrant(LockEntry entry, LockMode mode) =>
-        entry.Queue.IsFreeFor(entry, mode, ref _steps) && (EarlierLeasesExpired || mode == LockMode.Null || (!MayBeStale && (entry.Queue.ReleasedInEra == CurrentViewEra || entry.Queue.HolderRulesOutRemoteConflict(entry, mode, ref _steps))));
+        entry.Queue.IsFreeFor(entry, mode, ref _entryVisitCount) && (EarlierLeasesExpired || mode == LockMode.Null || (!MayBeStale && (entry.Queue.ReleasedInEra == CurrentViewEra || entry.Queue.HolderRulesOutRemoteConflict(entry, mode, ref _entryVisitCount))));
 
     private void Grant(LockEntry entry, LockMode mode)
     {
         var queue = entry.Queue;
         SaveForSnapshot(queue);
         RecordUndo(entry);
-        var sharesSlots = ProtocolVersion >= ProtocolFeatures.SemaphoreUpgradeTokens && entry.Slots > 1;   // holders of other slots may have higher tokens
-        if (LockModes.HasFencingToken(mode) && (sharesSlots || entry.Held is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.Token = (_position.Era << 32) | (_position.Step << AcquisitionCountBits);   // an era ends before its step count overflows these bits
-        if (entry.Held is null)
+        var sharesSlots = ProtocolVersion >= ProtocolFeatures.SemaphoreUpgradeTokens && entry.SemaphoreSlots > 1;   // holders of other slots may have higher tokens
+        if (LockModes.HasFencingToken(mode) && (sharesSlots || entry.HeldMode is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.FencingToken = (_position.Era << 32) | (_position.Step << AcquisitionCountBits);   // an era ends before its step count overflows these bits
+        if (entry.HeldMode is null)
         {
-            queue.Waiting.Remove(entry);
+            queue.Waiters.Remove(entry);
             queue.Holders.Add(entry);
         }
         else
         {
             queue.EndConverting(entry);
-            entry.Slots = 1;
+            entry.SemaphoreSlots = 1;
         }
 
         SetWantedMode(entry, null);
-        (entry.Held, entry.IsNotifiedOfWaiter) = (mode, false);
-        _grantsLeft--;
-        _steps++;
-        EmitGrant(entry, mode, entry is { Held: LockMode.Exclusive, Slots: 1 } ? 1U << AcquisitionCountBits : 0);
+        (entry.HeldMode, entry.IsNotifiedOfWaiter) = (mode, false);
+        _grantsLeftInStep--;
+        _entryVisitCount++;
+        EmitGrant(entry, mode, entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1 } ? 1U << AcquisitionCountBits : 0);
     }
 
     private void EmitGrant(LockEntry entry, LockMode mode, uint acquisitionsAllowed = 0) =>
-        Events.Add(new LockEvent(entry.Owner.Id, entry.Request, LockEventKind.Granted, mode, LockModes.HasFencingToken(mode) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt) { AcquisitionsAllowed = acquisitionsAllowed });
+        PendingEvents.Add(new LockEvent(entry.Owner.Id, entry.RequestNumber, LockEventKind.Granted, mode, LockModes.HasFencingToken(mode) ? entry.FencingToken : 0, entry.Queue.Value, entry.Queue.IsValueInDoubt) { LocalAcquisitionsAllowed = acquisitionsAllowed });
 
     /// <summary>The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0 these bits belong to the step number.</summary>
     private int AcquisitionCountBits => ProtocolVersion >= ProtocolFeatures.CachedLockTokens ? 10 : 0;
 
     /// <summary>Refuses an entry's pending request. The entry keeps any mode that it already holds.</summary>
-    private void Refuse(LockEntry entry, LockEventKind reason, string? cycle = null)
+    private void RefuseRequest(LockEntry entry, LockEventKind reason, string? cycle = null)
     {
-        Events.Add(new LockEvent(entry.Owner.Id, entry.Request, reason, DeadlockDescription: cycle));
-        if (entry.Held is null) Remove(entry);
+        PendingEvents.Add(new LockEvent(entry.Owner.Id, entry.RequestNumber, reason, DeadlockDescription: cycle));
+        if (entry.HeldMode is null) Remove(entry);
         else StopWaiting(entry);
     }
 
@@ -326,24 +326,24 @@ internal sealed partial class LockTable
     private void ServeWaiters(LockQueue queue)
     {
         LockMode? sharedMode = null;   // the shared mode just granted; further single-slot waiters for it need no conflict check
-        for (var next = queue.Next; next is not null; next = queue.Next)
+        for (var next = queue.NextWaiter; next is not null; next = queue.NextWaiter)
         {
-            var mode = next.Wanted!.Value;   // waiters have Wanted set
-            if (next.Owner.HasEnded || (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && next.Owner.IsLost)) CancelWaiting(next);   // the sweep has not reached this entry yet
-            else if ((mode == sharedMode && next is { Held: null, Slots: 1 }) || CanGrant(next, mode))
+            var mode = next.WantedMode!.Value;   // waiters have Wanted set
+            if (next.Owner.HasEnded || (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && next.Owner.HasNodeLeftView)) CancelWaiting(next);   // the sweep has not reached this entry yet
+            else if ((mode == sharedMode && next is { HeldMode: null, SemaphoreSlots: 1 }) || CanGrant(next, mode))
             {
-                if (_grantsLeft <= 0)
+                if (_grantsLeftInStep <= 0)
                 {
                     BeginSweep();
                     break;
                 }
 
-                sharedMode = next is { Held: null, Slots: 1 } && LockModes.AreCompatible(mode, mode) ? mode : null;
+                sharedMode = next is { HeldMode: null, SemaphoreSlots: 1 } && LockModes.AreCompatible(mode, mode) ? mode : null;
                 Grant(next, mode);
             }
 
             // A try-lock never waits behind another waiter.
-            else if (queue.Waiting.First is { IsTryLock: true } trying && (trying != next || !IsUndecided(trying))) Refuse(trying, LockEventKind.Busy);
+            else if (queue.Waiters.First is { IsTryLock: true } trying && (trying != next || !IsTryLockUndecided(trying))) RefuseRequest(trying, LockEventKind.Busy);
             else
             {
                 NotifyBlockingHolders(queue, next);
@@ -352,13 +352,13 @@ internal sealed partial class LockTable
         }
 
         var (isHeld, isKnownToBeFree) = (queue.Holders.First is not null, !EarlierLeasesExpired && queue.ReleasedInEra == CurrentViewEra);
-        SetNeedsReevaluation(queue, queue.Next is not null || (!isHeld && isKnownToBeFree));
+        SetNeedsReevaluation(queue, queue.NextWaiter is not null || (!isHeld && isKnownToBeFree));
         if (!isHeld && !queue.NeedsReevaluation) _queues.Remove(queue);
     }
 
     /// <summary>Returns true if a try-lock's outcome is not known yet. It waits for holders of cached locks to respond, or for the leases outside the view to expire.</summary>
-    private bool IsUndecided(LockEntry entry) =>
-        entry.Queue.IsFreeFor(entry, entry.Wanted!.Value, ref _steps, ignoresCached: true) && (EarlierLeasesExpired || !_mayBeHeldOutsideIndefinitely || !entry.Queue.IsFreeFor(entry, entry.Wanted.Value, ref _steps));   // a try-lock has Wanted set
+    private bool IsTryLockUndecided(LockEntry entry) =>
+        entry.Queue.IsFreeFor(entry, entry.WantedMode!.Value, ref _entryVisitCount, ignoresCached: true) && (EarlierLeasesExpired || !_mayBeHeldOutsideIndefinitely || !entry.Queue.IsFreeFor(entry, entry.WantedMode.Value, ref _entryVisitCount));   // a try-lock has Wanted set
 
     private void SetNeedsReevaluation(LockQueue queue, bool needsReevaluation)
     {
@@ -372,10 +372,10 @@ internal sealed partial class LockTable
     {
         for (var holder = queue.Holders.First; holder is not null; holder = holder.Next)
         {
-            _steps++;
-            if (holder == entry || holder.IsNotifiedOfWaiter || holder.Owner.IsLost || LockModes.AreCompatible(holder.Held!.Value, entry.Wanted!.Value)) continue;   // holders have Held set, and waiters have Wanted set
+            _entryVisitCount++;
+            if (holder == entry || holder.IsNotifiedOfWaiter || holder.Owner.HasNodeLeftView || LockModes.AreCompatible(holder.HeldMode!.Value, entry.WantedMode!.Value)) continue;   // holders have Held set, and waiters have Wanted set
             holder.IsNotifiedOfWaiter = true;
-            Events.Add(new LockEvent(holder.Owner.Id, holder.Request, LockEventKind.Wanted, entry.Wanted.Value));
+            PendingEvents.Add(new LockEvent(holder.Owner.Id, holder.RequestNumber, LockEventKind.Wanted, entry.WantedMode.Value));
         }
     }
 }

@@ -28,21 +28,21 @@ internal sealed class Absences
 
     public void Write(StateWriter writer)
     {
-        writer.UInt64(_first);
-        writer.Nodes(_lastMembers);
-        writer.UInt16((ushort)_since.Count);
+        writer.WriteUInt64(_first);
+        writer.WriteNodeIds(_lastMembers);
+        writer.WriteUInt16((ushort)_since.Count);
         foreach (var (node, since) in _since)
         {
-            writer.Node(node);
-            writer.UInt64(since);
+            writer.WriteNodeId(node);
+            writer.WriteUInt64(since);
         }
     }
 
     public static Absences Read(ref StateReader reader)
     {
-        var absences = new Absences { _first = reader.UInt64() };
-        absences._lastMembers.UnionWith(reader.Nodes());
-        for (var left = reader.Count(sizeof(ushort) + sizeof(ulong)); left > 0; left--) absences._since[reader.Node()] = reader.UInt64();
+        var absences = new Absences { _first = reader.ReadUInt64() };
+        absences._lastMembers.UnionWith(reader.ReadNodeIds());
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong)); left > 0; left--) absences._since[reader.ReadNodeId()] = reader.ReadUInt64();
         return absences;
     }
 }

@@ -16,20 +16,20 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
     public byte[] ToBytes(Func<string, string>? textAs = null)
     {
         var writer = new StateWriter { ProtocolVersion = Rules, MapText = textAs };
-        writer.UInt32(Rules);
-        writer.UInt16((ushort)Sections.Count);
+        writer.WriteUInt32(Rules);
+        writer.WriteUInt16((ushort)Sections.Count);
         foreach (var (digest, section) in Sections) DecisionBytes.Write(writer, digest, section);
-        writer.Blob(textAs is null ? State : Renamed(State, textAs));
+        writer.WriteBlob(textAs is null ? State : Renamed(State, textAs));
         DecisionBytes.Write(writer, Verdict);
         DecisionBytes.Write(writer, Place);
-        writer.Flag(IsClear);
-        writer.UInt16((ushort)Members.Count);
+        writer.WriteBoolean(IsClear);
+        writer.WriteUInt16((ushort)Members.Count);
         foreach (var member in Members)
         {
-            writer.Node(member.Node);
-            writer.UInt64(member.Incarnation);
-            writer.UInt32(member.ProtocolVersion);
-            writer.Blob(textAs is null ? member.Local.Span : Renamed(member, textAs));
+            writer.WriteNodeId(member.Node);
+            writer.WriteUInt64(member.Incarnation);
+            writer.WriteUInt32(member.ProtocolVersion);
+            writer.WriteBlob(textAs is null ? member.Local.Span : Renamed(member, textAs));
         }
 
         return writer.ToArray();
@@ -38,20 +38,20 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
     public static ViewStep? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var rules = reader.UInt32();
+        var rules = reader.ReadUInt32();
         Dictionary<ulong, IReadOnlyList<ResourceSpec>> sections = [];
-        for (var left = reader.Count(sizeof(ulong)); left > 0 && !reader.HasFailed; left--)
+        for (var left = reader.ReadCount(sizeof(ulong)); left > 0 && !reader.HasFailed; left--)
         {
             var (digest, section) = DecisionBytes.ReadSection(ref reader);
             sections[digest] = section;
         }
 
-        var (state, verdict, place, isClear) = (reader.Blob().ToArray(), DecisionBytes.ReadVerdict(ref reader), DecisionBytes.ReadPlace(ref reader), reader.Flag());
-        var members = new ReplicaMember[reader.Count(sizeof(ushort) + sizeof(ulong))];
+        var (state, verdict, place, isClear) = (reader.ReadBlob().ToArray(), DecisionBytes.ReadVerdict(ref reader), DecisionBytes.ReadPlace(ref reader), reader.ReadBoolean());
+        var members = new ReplicaMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < members.Length; i++)
         {
-            var (node, boot, itsRules) = (reader.Node(), reader.UInt64(), reader.UInt32());
-            members[i] = new ReplicaMember(node, boot, reader.Blob().ToArray(), itsRules);
+            var (node, boot, itsRules) = (reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32());
+            members[i] = new ReplicaMember(node, boot, reader.ReadBlob().ToArray(), itsRules);
         }
 
         return reader.IsComplete ? new ViewStep(rules, sections, state, verdict, place, isClear, members) : null;
@@ -82,50 +82,50 @@ internal static class DecisionBytes
 {
     public static void Write(StateWriter writer, LogPosition place)
     {
-        writer.UInt64(place.Era);
-        writer.UInt64(place.Step);
+        writer.WriteUInt64(place.Era);
+        writer.WriteUInt64(place.Step);
     }
 
-    public static LogPosition ReadPlace(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
+    public static LogPosition ReadPlace(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
 
     /// <summary>Of a verdict what a table of resources looks at.</summary>
     public static void Write(StateWriter writer, QuorumState verdict)
     {
-        writer.UInt64(verdict.Votes);
-        writer.UInt64(verdict.Needed);
-        writer.Flag(verdict.Flags.Contains(TwoNode));
-        writer.Nodes(verdict.QuorateAlone);
-        writer.Nodes(verdict.MayHaveActed);
-        writer.UInt16((ushort)verdict.Members.Count);
+        writer.WriteUInt64(verdict.Votes);
+        writer.WriteUInt64(verdict.Needed);
+        writer.WriteBoolean(verdict.Flags.Contains(TwoNode));
+        writer.WriteNodeIds(verdict.NodesQuorateAlone);
+        writer.WriteNodeIds(verdict.PossiblyActiveAbsentNodes);
+        writer.WriteUInt16((ushort)verdict.Members.Count);
         foreach (var member in verdict.Members)
         {
-            writer.Node(member.Node);
-            writer.UInt64(member.Votes);
-            writer.Flag(member.IsPresent);
+            writer.WriteNodeId(member.Node);
+            writer.WriteUInt64(member.Votes);
+            writer.WriteBoolean(member.IsPresent);
         }
     }
 
     public static QuorumState ReadVerdict(ref StateReader reader)
     {
-        var (votes, needed, isOfTwo, alone, acted) = (reader.UInt64(), reader.UInt64(), reader.Flag(), reader.Nodes(), reader.Nodes());
-        var members = new QuorumMember[reader.Count(sizeof(ushort) + sizeof(ulong) + 1)];
-        for (var i = 0; i < members.Length; i++) members[i] = new QuorumMember(reader.Node(), reader.UInt64(), reader.Flag());
-        return new QuorumState(null, true, votes, needed, 0, "", members, 0, false, false, isOfTwo ? [TwoNode] : []) { QuorateAlone = alone, MayHaveActed = acted };
+        var (votes, needed, isOfTwo, alone, acted) = (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadNodeIds(), reader.ReadNodeIds());
+        var members = new QuorumMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong) + 1)];
+        for (var i = 0; i < members.Length; i++) members[i] = new QuorumMember(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean());
+        return new QuorumState(null, true, votes, needed, 0, "", members, 0, false, false, isOfTwo ? [TwoNode] : []) { NodesQuorateAlone = alone, PossiblyActiveAbsentNodes = acted };
     }
 
     public static void Write(StateWriter writer, ulong digest, IReadOnlyList<ResourceSpec> section)
     {
-        writer.UInt64(digest);
-        writer.UInt16((ushort)section.Count);
+        writer.WriteUInt64(digest);
+        writer.WriteUInt16((ushort)section.Count);
         foreach (var spec in section) SpecText.Write(writer, spec);
     }
 
     public static (ulong Digest, IReadOnlyList<ResourceSpec> Section) ReadSection(ref StateReader reader)
     {
-        var digest = reader.UInt64();
-        var section = new ResourceSpec[reader.Count(1)];
+        var digest = reader.ReadUInt64();
+        var section = new ResourceSpec[reader.ReadCount(1)];
         for (var i = 0; i < section.Length; i++) section[i] = SpecText.Read(ref reader);
-        if (Relations.AreMalformed(section)) reader.Fail();
+        if (Relations.AreMalformed(section)) reader.MarkFailed();
         return (digest, section);
     }
 

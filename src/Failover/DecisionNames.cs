@@ -60,8 +60,8 @@ public static class DecisionNames
                 return writer.ToArray();
             case DecisionInput.Operation:
                 DecisionBytes.Write(writer, DecisionBytes.ReadPlace(ref reader));
-                writer.Node(reader.Node());
-                writer.Blob(Operation.Read(reader.Blob())?.ToBytes(textAs));   // one that makes no sense does nothing
+                writer.WriteNodeId(reader.ReadNodeId());
+                writer.WriteBlob(Operation.Read(reader.ReadBlob())?.ToBytes(textAs));   // one that makes no sense does nothing
                 return writer.ToArray();
             default: return step.Bytes;
         }

@@ -69,7 +69,7 @@ public sealed class DecisionReplay : IFailoverEffects
     {
         _node = new FailoverNode(_self, []);
         _was.Clear();
-        ISmallTable table = _node;
+        IInlineReplicatedTable table = _node;
         foreach (var (digest, section) in view.Sections) _node.Know(digest, section);
         table.SetProtocolVersion(view.Rules);
         var state = new StateReader(view.State) { ProtocolVersion = view.Rules };
@@ -81,11 +81,11 @@ public sealed class DecisionReplay : IFailoverEffects
 
     private void Tell(int place, DecisionStep step)
     {
-        ISmallTable table = _node!;   // there was a view
+        IInlineReplicatedTable table = _node!;   // there was a view
         var reader = new StateReader(step.Bytes.Span);
         switch (step.Input)
         {
-            case DecisionInput.Rules: table.SetProtocolVersion(reader.UInt32()); break;
+            case DecisionInput.Rules: table.SetProtocolVersion(reader.ReadUInt32()); break;
             case DecisionInput.Verdict: table.OnQuorumState(DecisionBytes.ReadVerdict(ref reader)); break;
             case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionBytes.ReadPlace(ref reader)); break;
             case DecisionInput.Parted: table.OnIndefinitePartition(DecisionBytes.ReadPlace(ref reader)); break;
@@ -95,8 +95,8 @@ public sealed class DecisionReplay : IFailoverEffects
                 _node!.Know(digest, section);   // as above
                 break;
             case DecisionInput.Operation:
-                var (at, sender) = (DecisionBytes.ReadPlace(ref reader), reader.Node());
-                var operation = reader.Blob();
+                var (at, sender) = (DecisionBytes.ReadPlace(ref reader), reader.ReadNodeId());
+                var operation = reader.ReadBlob();
                 _after = $"node {sender} said {Operation.Read(operation)?.ToString() ?? "something unknown"}";
                 table.Apply(at, sender, operation);
                 break;

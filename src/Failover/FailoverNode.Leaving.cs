@@ -56,5 +56,5 @@ public sealed partial class FailoverNode
     /// <summary>Who is away and does not come back in time is waited for no longer. Each member counts from when it heard of it, or from its own start: later than the keeper does.</summary>
     private IEnumerable<(Operation Word, TimeSpan After)> Returns() =>
         _table.WhoIsAway.Where(static away => away.Value.Milliseconds > 0)
-            .Select(static away => ((Operation)new Operation.AwayOver(away.Key, away.Value.Boot), Replication.ReplicationOptions.ExpiryWaitFor(TimeSpan.FromMilliseconds(away.Value.Milliseconds))));
+            .Select(static away => ((Operation)new Operation.AwayOver(away.Key, away.Value.Boot), Replication.ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(away.Value.Milliseconds))));
 }

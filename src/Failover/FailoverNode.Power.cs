@@ -235,7 +235,7 @@ public sealed partial class FailoverNode
     }
 
     /// <summary>Only earlier terms let this missing node be quorate alone: it has to stay off until it can reach the others.</summary>
-    private bool IsForGood(NodeId node) => _table.Verdict is { } verdict && verdict.QuorateAlone.Contains(node) && !verdict.Flags.Contains("two-node");
+    private bool IsForGood(NodeId node) => _table.Verdict is { } verdict && verdict.NodesQuorateAlone.Contains(node) && !verdict.Flags.Contains("two-node");
 
     /// <summary>A stop that fails is worth the machine of a member, not the quorum of the others: without it they would run nothing, and nobody would switch that machine on again. What an operator wants off he has seen.</summary>
     private bool DoOthersGoOnWithout(NodeId node)
@@ -262,7 +262,7 @@ public sealed partial class FailoverNode
         var (node, whole) = (errand.Target.Node, new ShotTurn(now, errand.Target.OffWithin, TimeSpan.Zero));
         if (_table.Members.ContainsKey(node) || _table.Power.Find(node) is { IsWantedOff: true }) return whole;
         if (!MayShoot(now, node) || _table.Verdict is not { } verdict) return ShotTurn.None;
-        if (!verdict.QuorateAlone.Contains(node)) return verdict.MayHaveActed.Contains(node) ? whole with { From = now + _plan.Delay } : whole;   // it may have decided the same about this machine, in a view of its own
+        if (!verdict.NodesQuorateAlone.Contains(node)) return verdict.PossiblyActiveAbsentNodes.Contains(node) ? whole with { From = now + _plan.Delay } : whole;   // it may have decided the same about this machine, in a view of its own
         return _cuts.TurnOfPair(node, _table.TurnOfPair(_self, node), errand.Target.OffWithin);
     }
 
@@ -291,7 +291,7 @@ public sealed partial class FailoverNode
     /// <summary>What a member says on behalf of all when its time has come.</summary>
     private IEnumerable<(Operation Word, TimeSpan After)> PowerReminders(bool isFirst)
     {
-        if (_table.Power.Shot is { } shot) yield return (new Operation.ShotOver(shot.At), ReplicationOptions.ExpiryWaitFor(TimeSpan.FromMilliseconds(shot.Milliseconds)));
+        if (_table.Power.Shot is { } shot) yield return (new Operation.ShotOver(shot.At), ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(shot.Milliseconds)));
         if (!isFirst) yield break;
         foreach (var (node, machine) in _table.Power.Machines)
         {

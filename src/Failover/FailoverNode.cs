@@ -38,7 +38,7 @@ public interface IFailoverEffects
 
 /// <summary>Failover of one node: the table that all members share, and what this node's keeper has to do for it.</summary>
 /// <remarks>Single-threaded; no I/O. After each input that may have changed something <see cref="Settle"/> compares what the table gives this node with what its keeper has.</remarks>
-public sealed partial class FailoverNode : ISmallTable
+public sealed partial class FailoverNode : IInlineReplicatedTable
 {
     private readonly NodeId _self;
     private IReadOnlyList<ResourceSpec> _own;
@@ -171,7 +171,7 @@ public sealed partial class FailoverNode : ISmallTable
 
     /// <summary>An operator's word as it is ordered: one about a machine names the absence that it is about.</summary>
     public Operation Named(Operation operation) => _table.Rules > 0 && operation is Operation.ConfirmDown down
-        ? new Operation.ConfirmAbsence(down.Node, _table.MissingSince(down.Node), _table.Verdict is { } verdict && verdict.QuorateAlone.Contains(down.Node) && !verdict.Flags.Contains("two-node"))
+        ? new Operation.ConfirmAbsence(down.Node, _table.MissingSince(down.Node), _table.Verdict is { } verdict && verdict.NodesQuorateAlone.Contains(down.Node) && !verdict.Flags.Contains("two-node"))
         : operation;
 
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
@@ -254,13 +254,13 @@ public sealed partial class FailoverNode : ISmallTable
         _hasChanged = true;
     }
 
-    void ISmallTable.Write(StateWriter writer) => _table.Write(writer);
+    void IInlineReplicatedTable.Write(StateWriter writer) => _table.Write(writer);
 
-    void ISmallTable.Read(ref StateReader reader) => _table.Read(ref reader);
+    void IInlineReplicatedTable.Read(ref StateReader reader) => _table.Read(ref reader);
 
-    void ISmallTable.WriteDurable(StateWriter writer) => _table.WriteDurable(writer);
+    void IInlineReplicatedTable.WriteDurable(StateWriter writer) => _table.WriteDurable(writer);
 
-    void ISmallTable.ReadDurable(ref StateReader reader) => _table.ReadDurable(ref reader);
+    void IInlineReplicatedTable.ReadDurable(ref StateReader reader) => _table.ReadDurable(ref reader);
 
     void IReplicatedTable.WriteLocal(StateWriter writer) => new MemberReport(_isKeeperLeaving ? KeeperState.None : _keeper, _isLeaving, _digest, Held)
     {

@@ -30,7 +30,7 @@ public sealed record FencingForecast(NodeId Node, IReadOnlyList<string> Resource
         {
             Executor = executor?.Member,
             IsUntested = watchdog is null && executor is { IsTested: false },
-            Turn = executor is { Member: var member } && table.Verdict?.QuorateAlone.Contains(node) == true ? table.TurnOfPair(member, node) : 0,
+            Turn = executor is { Member: var member } && table.Verdict?.NodesQuorateAlone.Contains(node) == true ? table.TurnOfPair(member, node) : 0,
             WatchdogWait = watchdog,
         };
     }

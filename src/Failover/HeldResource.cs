@@ -15,16 +15,16 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
 
     internal void Write(StateWriter writer)
     {
-        writer.Node(Node);
-        writer.Text(Name);
-        writer.UInt64(StartNumber);
-        writer.Flag(Runs);
+        writer.WriteNodeId(Node);
+        writer.WriteString(Name);
+        writer.WriteUInt64(StartNumber);
+        writer.WriteBoolean(Runs);
     }
 
     internal static HeldResource[] ReadAll(ref StateReader reader)
     {
-        var all = new HeldResource[reader.Count(sizeof(ushort) + sizeof(uint) + sizeof(ulong) + 1)];
-        for (var i = 0; i < all.Length; i++) all[i] = new HeldResource(reader.Node(), reader.Text(), reader.UInt64(), reader.Flag());
+        var all = new HeldResource[reader.ReadCount(sizeof(ushort) + sizeof(uint) + sizeof(ulong) + 1)];
+        for (var i = 0; i < all.Length; i++) all[i] = new HeldResource(reader.ReadNodeId(), reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean());
         return all;
     }
 }

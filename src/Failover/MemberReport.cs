@@ -37,37 +37,37 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>Writes it for the rules that the writer names.</summary>
     public void Write(StateWriter writer)
     {
-        writer.Byte((byte)Keeper);
-        writer.Flag(IsLeaving);
-        writer.UInt64(Digest);
-        writer.UInt16((ushort)Held.Count);
+        writer.WriteByte((byte)Keeper);
+        writer.WriteBoolean(IsLeaving);
+        writer.WriteUInt64(Digest);
+        writer.WriteUInt16((ushort)Held.Count);
         foreach (var held in Held)
         {
-            writer.Text(held.Name);
-            writer.UInt64(held.StartNumber);
-            writer.Flag(held.Runs);
+            writer.WriteString(held.Name);
+            writer.WriteUInt64(held.StartNumber);
+            writer.WriteBoolean(held.Runs);
         }
 
-        if (FailedProbes.Count > 0 || writer.ProtocolVersion > 0) writer.Texts(FailedProbes);
+        if (FailedProbes.Count > 0 || writer.ProtocolVersion > 0) writer.WriteStrings(FailedProbes);
         if (writer.ProtocolVersion == 0) return;
-        writer.Texts(Beside ?? []);
-        writer.Flag(IsAwaited);
+        writer.WriteStrings(Beside ?? []);
+        writer.WriteBoolean(IsAwaited);
         if (writer.ProtocolVersion < ResourceTable.PowerRules) return;
         PowerOperations.WriteMeans(writer, Means);
-        writer.UInt32(Watchdog);
-        writer.Flag(LocksWait);
-        writer.Texts(MayHave);
+        writer.WriteUInt32(Watchdog);
+        writer.WriteBoolean(LocksWait);
+        writer.WriteStrings(MayHave);
     }
 
     /// <summary>Reads what <see cref="Write"/> wrote.</summary>
     public static MemberReport Read(NodeId node, ref StateReader reader)
     {
-        var (keeper, isLeaving, digest) = ((KeeperState)reader.Byte(), reader.Flag(), reader.UInt64());
+        var (keeper, isLeaving, digest) = ((KeeperState)reader.ReadByte(), reader.ReadBoolean(), reader.ReadUInt64());
         List<HeldResource> held = [];
-        for (var left = reader.Count(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--) held.Add(new HeldResource(node, reader.Text(), reader.UInt64(), reader.Flag()));
+        for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--) held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
         var report = new MemberReport(keeper, isLeaving, digest, held);
-        if (!reader.IsComplete) report = report with { FailedProbes = reader.Texts() };
-        if (reader.ProtocolVersion > 0) report = report with { Beside = reader.Texts(), IsAwaited = reader.Flag() };
-        return reader.ProtocolVersion < ResourceTable.PowerRules ? report : report with { Means = PowerOperations.ReadMeans(ref reader), Watchdog = reader.UInt32(), LocksWait = reader.Flag(), MayHave = reader.Texts() };
+        if (!reader.IsComplete) report = report with { FailedProbes = reader.ReadStrings() };
+        if (reader.ProtocolVersion > 0) report = report with { Beside = reader.ReadStrings(), IsAwaited = reader.ReadBoolean() };
+        return reader.ProtocolVersion < ResourceTable.PowerRules ? report : report with { Means = PowerOperations.ReadMeans(ref reader), Watchdog = reader.ReadUInt32(), LocksWait = reader.ReadBoolean(), MayHave = reader.ReadStrings() };
     }
 }

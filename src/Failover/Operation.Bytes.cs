@@ -22,38 +22,38 @@ public abstract partial record Operation
         {
             case Runs runs:
                 Begin(writer, 1, runs.Name);
-                writer.UInt64(runs.StartNumber);
+                writer.WriteUInt64(runs.StartNumber);
                 break;
             case Ended ended:
                 Begin(writer, 2, ended.Name);
-                writer.UInt64(ended.StartNumber);
-                writer.Flag(ended.HasFailed);
-                writer.Flag(ended.LeaseEnded);
-                writer.Text(ended.Reason);
+                writer.WriteUInt64(ended.StartNumber);
+                writer.WriteBoolean(ended.HasFailed);
+                writer.WriteBoolean(ended.LeaseEnded);
+                writer.WriteString(ended.Reason);
                 break;
             case FailbackDue due:
                 Begin(writer, 4, due.Name);
-                writer.UInt64(due.StartNumber);
+                writer.WriteUInt64(due.StartNumber);
                 break;
             case Act act:
                 Begin(writer, 5, act.Name);
-                writer.Byte((byte)act.Action);
-                writer.Node(act.Node);
+                writer.WriteByte((byte)act.Action);
+                writer.WriteNodeId(act.Node);
                 break;
             case Forgive forgive:
                 Begin(writer, 9, forgive.Name);
-                writer.UInt64(forgive.StartNumber);
+                writer.WriteUInt64(forgive.StartNumber);
                 break;
             case StartNumberUsed used:
                 Begin(writer, 16, used.Name);
-                writer.UInt64(used.StartNumber);
-                writer.UInt64(used.Highest);
+                writer.WriteUInt64(used.StartNumber);
+                writer.WriteUInt64(used.Highest);
                 break;
             case Troubled troubled:
                 Begin(writer, 43, troubled.Name);
-                writer.UInt64(troubled.StartNumber);
-                writer.Byte((byte)troubled.Trouble);
-                writer.Text(troubled.Reason);
+                writer.WriteUInt64(troubled.StartNumber);
+                writer.WriteByte((byte)troubled.Trouble);
+                writer.WriteString(troubled.Reason);
                 break;
             default: return false;
         }
@@ -67,55 +67,55 @@ public abstract partial record Operation
         switch (this)
         {
             case KeeperChanged keeper:
-                writer.Byte(3);
-                writer.Flag(keeper.IsThere);
+                writer.WriteByte(3);
+                writer.WriteBoolean(keeper.IsThere);
                 break;
             case Standby standby:
-                writer.Byte(6);
-                writer.Node(standby.Node);
-                writer.Flag(standby.IsOn);
+                writer.WriteByte(6);
+                writer.WriteNodeId(standby.Node);
+                writer.WriteBoolean(standby.IsOn);
                 break;
             case ConfirmDown down:
-                writer.Byte(7);
-                writer.Node(down.Node);
+                writer.WriteByte(7);
+                writer.WriteNodeId(down.Node);
                 break;
-            case Leaving: writer.Byte(8); break;
+            case Leaving: writer.WriteByte(8); break;
             case SectionRead section:
-                writer.Byte(10);
-                writer.UInt64(section.Digest);
+                writer.WriteByte(10);
+                writer.WriteUInt64(section.Digest);
                 break;
             case Probed probed: Begin(writer, 11, probed.Failed); break;
             case WeighProbes weigh:
-                writer.Byte(12);
-                writer.UInt32(weigh.News);
+                writer.WriteByte(12);
+                writer.WriteUInt32(weigh.News);
                 break;
             case KeeperAnswers answers:
-                writer.Byte(13);
-                writer.UInt16((ushort)answers.Held.Count);
+                writer.WriteByte(13);
+                writer.WriteUInt16((ushort)answers.Held.Count);
                 foreach (var resource in answers.Held) resource.Write(writer);
                 break;
             case ConfirmAbsence absence:
-                writer.Byte(14);
-                writer.Node(absence.Node);
-                writer.UInt64(absence.Since);
-                writer.Flag(absence.IsForGood);
+                writer.WriteByte(14);
+                writer.WriteNodeId(absence.Node);
+                writer.WriteUInt64(absence.Since);
+                writer.WriteBoolean(absence.IsForGood);
                 break;
             case Stored stored:
-                writer.Byte(15);
-                writer.UInt64(stored.Place.Era);
-                writer.UInt64(stored.Place.Step);
+                writer.WriteByte(15);
+                writer.WriteUInt64(stored.Place.Era);
+                writer.WriteUInt64(stored.Place.Step);
                 break;
             case Away away:
-                writer.Byte(40);
-                writer.UInt32(away.Milliseconds);
+                writer.WriteByte(40);
+                writer.WriteUInt32(away.Milliseconds);
                 break;
             case AwayOver over:
-                writer.Byte(41);
-                writer.Node(over.Node);
-                writer.UInt64(over.Boot);
+                writer.WriteByte(41);
+                writer.WriteNodeId(over.Node);
+                writer.WriteUInt64(over.Boot);
                 break;
             case Seen seen: Begin(writer, 42, seen.Names); break;
-            case KeeperLeaves: writer.Byte(44); break;
+            case KeeperLeaves: writer.WriteByte(44); break;
             default: return false;
         }
 
@@ -126,28 +126,28 @@ public abstract partial record Operation
     internal static Operation? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        Operation? operation = reader.Byte() switch
+        Operation? operation = reader.ReadByte() switch
         {
-            1 => new Runs(reader.Text(), reader.UInt64()),
-            2 => new Ended(reader.Text(), reader.UInt64(), reader.Flag(), reader.Flag(), reader.Text()),
-            3 => new KeeperChanged(reader.Flag()),
-            4 => new FailbackDue(reader.Text(), reader.UInt64()),
-            5 => new Act(reader.Text(), (ResourceAction)reader.Byte(), reader.Node()),
-            6 => new Standby(reader.Node(), reader.Flag()),
-            7 => new ConfirmDown(reader.Node()),
+            1 => new Runs(reader.ReadString(), reader.ReadUInt64()),
+            2 => new Ended(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
+            3 => new KeeperChanged(reader.ReadBoolean()),
+            4 => new FailbackDue(reader.ReadString(), reader.ReadUInt64()),
+            5 => new Act(reader.ReadString(), (ResourceAction)reader.ReadByte(), reader.ReadNodeId()),
+            6 => new Standby(reader.ReadNodeId(), reader.ReadBoolean()),
+            7 => new ConfirmDown(reader.ReadNodeId()),
             8 => new Leaving(),
-            9 => new Forgive(reader.Text(), reader.UInt64()),
-            10 => new SectionRead(reader.UInt64()),
-            11 => new Probed(reader.Texts()),
-            12 => new WeighProbes(reader.UInt32()),
+            9 => new Forgive(reader.ReadString(), reader.ReadUInt64()),
+            10 => new SectionRead(reader.ReadUInt64()),
+            11 => new Probed(reader.ReadStrings()),
+            12 => new WeighProbes(reader.ReadUInt32()),
             13 => new KeeperAnswers(HeldResource.ReadAll(ref reader)),
-            14 => new ConfirmAbsence(reader.Node(), reader.UInt64(), reader.Flag()),
-            15 => new Stored(new LogPosition(reader.UInt64(), reader.UInt64())),
-            16 => new StartNumberUsed(reader.Text(), reader.UInt64(), reader.UInt64()),
-            40 => new Away(reader.UInt32()),
-            41 => new AwayOver(reader.Node(), reader.UInt64()),
-            42 => new Seen(reader.Texts()),
-            43 => new Troubled(reader.Text(), reader.UInt64(), (Trouble)reader.Byte(), reader.Text()),
+            14 => new ConfirmAbsence(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean()),
+            15 => new Stored(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64())),
+            16 => new StartNumberUsed(reader.ReadString(), reader.ReadUInt64(), reader.ReadUInt64()),
+            40 => new Away(reader.ReadUInt32()),
+            41 => new AwayOver(reader.ReadNodeId(), reader.ReadUInt64()),
+            42 => new Seen(reader.ReadStrings()),
+            43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaves(),
             var kind => PowerOperations.Read(kind, ref reader),
         };
@@ -156,13 +156,13 @@ public abstract partial record Operation
 
     private static void Begin(StateWriter writer, byte kind, IReadOnlyCollection<string> names)
     {
-        writer.Byte(kind);
-        writer.Texts(names);
+        writer.WriteByte(kind);
+        writer.WriteStrings(names);
     }
 
     private static void Begin(StateWriter writer, byte kind, string name)
     {
-        writer.Byte(kind);
-        writer.Text(name);
+        writer.WriteByte(kind);
+        writer.WriteString(name);
     }
 }

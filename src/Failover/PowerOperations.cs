@@ -15,57 +15,57 @@ internal static class PowerOperations
         switch (operation)
         {
             case Operation.Means means:
-                writer.Byte(45);
+                writer.WriteByte(45);
                 WriteMeans(writer, means.Of);
                 break;
             case Operation.Shoot shoot:
-                writer.Byte(46);
-                writer.Node(shoot.Node);
-                writer.UInt64(shoot.Since);
-                writer.UInt32(shoot.Milliseconds);
-                writer.Flag(shoot.StaysOff);
-                writer.Flag(shoot.HasBegun);
+                writer.WriteByte(46);
+                writer.WriteNodeId(shoot.Node);
+                writer.WriteUInt64(shoot.Since);
+                writer.WriteUInt32(shoot.Milliseconds);
+                writer.WriteBoolean(shoot.StaysOff);
+                writer.WriteBoolean(shoot.HasBegun);
                 break;
             case Operation.ShotDone done:
                 Begin(writer, 47, done.Shot);
-                writer.Flag(done.HasBegun);
-                writer.Byte((byte)done.Answer);
-                writer.Flag(done.IsForGood);
-                writer.Text(done.Reason);
+                writer.WriteBoolean(done.HasBegun);
+                writer.WriteByte((byte)done.Answer);
+                writer.WriteBoolean(done.IsForGood);
+                writer.WriteString(done.Reason);
                 break;
             case Operation.ShotOver over: Begin(writer, 48, over.Shot); break;
             case Operation.ShotForgotten forgotten:
                 Begin(writer, 49, forgotten.Shot);
-                writer.Node(forgotten.Node);
+                writer.WriteNodeId(forgotten.Node);
                 break;
             case Operation.CertainlyOff off:
-                writer.Byte(50);
-                writer.Node(off.Node);
-                writer.UInt64(off.Since);
-                writer.Byte((byte)off.Proof);
-                writer.Flag(off.IsForGood);
+                writer.WriteByte(50);
+                writer.WriteNodeId(off.Node);
+                writer.WriteUInt64(off.Since);
+                writer.WriteByte((byte)off.Proof);
+                writer.WriteBoolean(off.IsForGood);
                 break;
             case Operation.SwitchedOn on:
-                writer.Byte(51);
-                writer.Node(on.Node);
+                writer.WriteByte(51);
+                writer.WriteNodeId(on.Node);
                 break;
             case Operation.SwitchPower power:
-                writer.Byte(52);
-                writer.Node(power.Node);
-                writer.Flag(power.IsOn);
+                writer.WriteByte(52);
+                writer.WriteNodeId(power.Node);
+                writer.WriteBoolean(power.IsOn);
                 break;
             case Operation.Guarded guarded:
-                writer.Byte(53);
-                writer.UInt32(guarded.Milliseconds);
+                writer.WriteByte(53);
+                writer.WriteUInt32(guarded.Milliseconds);
                 break;
             case Operation.CannotEnd stuck:
-                writer.Byte(54);
-                writer.Text(stuck.Name);
-                writer.UInt64(stuck.StartNumber);
+                writer.WriteByte(54);
+                writer.WriteString(stuck.Name);
+                writer.WriteUInt64(stuck.StartNumber);
                 break;
             case Operation.LocksWait locks:
-                writer.Byte(55);
-                writer.Flag(locks.AreWaiting);
+                writer.WriteByte(55);
+                writer.WriteBoolean(locks.AreWaiting);
                 break;
             default: throw new UnreachableException($"{operation} is not about power");
         }
@@ -75,58 +75,58 @@ internal static class PowerOperations
     public static Operation? Read(byte kind, ref StateReader reader) => kind switch
     {
         45 => new Operation.Means(ReadMeans(ref reader)),
-        46 => new Operation.Shoot(reader.Node(), reader.UInt64(), reader.UInt32(), reader.Flag()) { HasBegun = reader.Flag() },
-        47 => new Operation.ShotDone(Place(ref reader), reader.Flag(), Answer(ref reader), reader.Flag(), reader.Text()),
+        46 => new Operation.Shoot(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadBoolean()) { HasBegun = reader.ReadBoolean() },
+        47 => new Operation.ShotDone(Place(ref reader), reader.ReadBoolean(), Answer(ref reader), reader.ReadBoolean(), reader.ReadString()),
         48 => new Operation.ShotOver(Place(ref reader)),
-        49 => Place(ref reader) is var shot ? new Operation.ShotForgotten(reader.Node(), shot) : null,
-        50 => new Operation.CertainlyOff(reader.Node(), reader.UInt64(), (PowerProof)reader.Byte(), reader.Flag()),
-        51 => new Operation.SwitchedOn(reader.Node()),
-        52 => new Operation.SwitchPower(reader.Node(), reader.Flag()),
+        49 => Place(ref reader) is var shot ? new Operation.ShotForgotten(reader.ReadNodeId(), shot) : null,
+        50 => new Operation.CertainlyOff(reader.ReadNodeId(), reader.ReadUInt64(), (PowerProof)reader.ReadByte(), reader.ReadBoolean()),
+        51 => new Operation.SwitchedOn(reader.ReadNodeId()),
+        52 => new Operation.SwitchPower(reader.ReadNodeId(), reader.ReadBoolean()),
         53 => new Operation.Guarded(Time(ref reader)),
-        54 => new Operation.CannotEnd(reader.Text(), reader.UInt64()),
-        55 => new Operation.LocksWait(reader.Flag()),
+        54 => new Operation.CannotEnd(reader.ReadString(), reader.ReadUInt64()),
+        55 => new Operation.LocksWait(reader.ReadBoolean()),
         _ => null,
     };
 
     public static void WriteMeans(StateWriter writer, IReadOnlyList<PowerMeans> all)
     {
-        writer.UInt16((ushort)all.Count);
+        writer.WriteUInt16((ushort)all.Count);
         foreach (var means in all)
         {
-            writer.Node(means.Node);
-            writer.Flag(means.MayShoot);
-            writer.Flag(means.Answers);
-            writer.Text(means.Reason);
+            writer.WriteNodeId(means.Node);
+            writer.WriteBoolean(means.MayShoot);
+            writer.WriteBoolean(means.Answers);
+            writer.WriteString(means.Reason);
         }
     }
 
     public static PowerMeans[] ReadMeans(ref StateReader reader)
     {
-        var all = new PowerMeans[reader.Count(sizeof(ushort) + 2 + sizeof(uint))];
-        for (var i = 0; i < all.Length; i++) all[i] = new PowerMeans(reader.Node(), reader.Flag(), reader.Flag(), reader.Text());
+        var all = new PowerMeans[reader.ReadCount(sizeof(ushort) + 2 + sizeof(uint))];
+        for (var i = 0; i < all.Length; i++) all[i] = new PowerMeans(reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString());
         return all;
     }
 
     private static void Begin(StateWriter writer, byte kind, LogPosition place)
     {
-        writer.Byte(kind);
-        writer.UInt64(place.Era);
-        writer.UInt64(place.Step);
+        writer.WriteByte(kind);
+        writer.WriteUInt64(place.Era);
+        writer.WriteUInt64(place.Step);
     }
 
-    private static LogPosition Place(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
+    private static LogPosition Place(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
 
     private static uint Time(ref StateReader reader)
     {
-        var milliseconds = reader.UInt32();
-        if (milliseconds > WatchdogMax.TotalMilliseconds) reader.Fail();
+        var milliseconds = reader.ReadUInt32();
+        if (milliseconds > WatchdogMax.TotalMilliseconds) reader.MarkFailed();
         return milliseconds;
     }
 
     private static PowerAnswer Answer(ref StateReader reader)
     {
-        var answer = reader.Byte();
-        if (answer > (byte)PowerAnswer.Off) reader.Fail();
+        var answer = reader.ReadByte();
+        if (answer > (byte)PowerAnswer.Off) reader.MarkFailed();
         return (PowerAnswer)answer;
     }
 }

@@ -71,48 +71,48 @@ internal sealed class PowerTable
     /// <param name="isDurable">For the disk: a watchdog may be another one after a start of all nodes.</param>
     public void Write(StateWriter writer, bool isDurable)
     {
-        writer.Flag(Shot is not null);
+        writer.WriteBoolean(Shot is not null);
         if (Shot is { } shot)
         {
-            writer.Node(shot.Shooter);
-            writer.Node(shot.Node);
-            writer.UInt64(shot.Since);
+            writer.WriteNodeId(shot.Shooter);
+            writer.WriteNodeId(shot.Node);
+            writer.WriteUInt64(shot.Since);
             Write(writer, shot.At);
-            writer.UInt32(shot.Milliseconds);
-            writer.Flag(shot.StaysOff);
-            writer.Flag(shot.HasFailed);
+            writer.WriteUInt32(shot.Milliseconds);
+            writer.WriteBoolean(shot.StaysOff);
+            writer.WriteBoolean(shot.HasFailed);
         }
 
         var known = _machines.Where(static machine => !machine.Value.IsEmpty).ToList();
-        writer.UInt16((ushort)known.Count);
+        writer.WriteUInt16((ushort)known.Count);
         foreach (var (node, machine) in known)
         {
-            writer.Node(node);
-            writer.UInt32(isDurable ? 0 : machine.Watchdog);
-            writer.Flag(!isDurable && machine.IsClear);
-            writer.Flag(machine.HasLeft);
-            writer.Flag(machine.IsWantedOff);
-            writer.Flag(machine.IsToComeBack);
-            writer.Flag(machine.IsStarting);
-            writer.UInt64(machine.Boot);
-            writer.UInt16((ushort)machine.Shots.Count);
+            writer.WriteNodeId(node);
+            writer.WriteUInt32(isDurable ? 0 : machine.Watchdog);
+            writer.WriteBoolean(!isDurable && machine.IsClear);
+            writer.WriteBoolean(machine.HasLeft);
+            writer.WriteBoolean(machine.IsWantedOff);
+            writer.WriteBoolean(machine.IsToComeBack);
+            writer.WriteBoolean(machine.IsStarting);
+            writer.WriteUInt64(machine.Boot);
+            writer.WriteUInt16((ushort)machine.Shots.Count);
             foreach (var place in machine.Shots) Write(writer, place);
-            writer.Text(machine.Outcome);
+            writer.WriteString(machine.Outcome);
         }
     }
 
     public static PowerTable Read(ref StateReader reader)
     {
         var table = new PowerTable();
-        if (reader.Flag()) table.Shot = new Shot(reader.Node(), reader.Node(), reader.UInt64(), ReadPlace(ref reader), reader.UInt32(), reader.Flag(), reader.Flag());
-        for (var left = reader.Count(sizeof(ushort) + sizeof(uint)); left > 0 && !reader.HasFailed; left--)
+        if (reader.ReadBoolean()) table.Shot = new Shot(reader.ReadNodeId(), reader.ReadNodeId(), reader.ReadUInt64(), ReadPlace(ref reader), reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBoolean());
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(uint)); left > 0 && !reader.HasFailed; left--)
         {
-            var machine = table.Of(reader.Node());
-            machine.Watchdog = reader.UInt32();
-            (machine.IsClear, machine.HasLeft, machine.IsWantedOff, machine.IsToComeBack, machine.IsStarting) = (reader.Flag(), reader.Flag(), reader.Flag(), reader.Flag(), reader.Flag());
-            machine.Boot = reader.UInt64();
-            for (var shots = reader.Count(2 * sizeof(ulong)); shots > 0; shots--) machine.Shots.Add(ReadPlace(ref reader));
-            machine.Outcome = reader.Text();
+            var machine = table.Of(reader.ReadNodeId());
+            machine.Watchdog = reader.ReadUInt32();
+            (machine.IsClear, machine.HasLeft, machine.IsWantedOff, machine.IsToComeBack, machine.IsStarting) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean());
+            machine.Boot = reader.ReadUInt64();
+            for (var shots = reader.ReadCount(2 * sizeof(ulong)); shots > 0; shots--) machine.Shots.Add(ReadPlace(ref reader));
+            machine.Outcome = reader.ReadString();
         }
 
         return table;
@@ -120,9 +120,9 @@ internal sealed class PowerTable
 
     private static void Write(StateWriter writer, LogPosition place)
     {
-        writer.UInt64(place.Era);
-        writer.UInt64(place.Step);
+        writer.WriteUInt64(place.Era);
+        writer.WriteUInt64(place.Step);
     }
 
-    private static LogPosition ReadPlace(ref StateReader reader) => new(reader.UInt64(), reader.UInt64());
+    private static LogPosition ReadPlace(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
 }

@@ -7,9 +7,9 @@ namespace Membership.Failover;
 /// <summary>Notes all that a table of resources is told, and passes it on.</summary>
 /// <param name="table">Decides.</param>
 /// <param name="log">Keeps it.</param>
-public sealed class RecordedTable(FailoverNode table, DecisionLog log) : ISmallTable
+public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInlineReplicatedTable
 {
-    private readonly ISmallTable _table = table;
+    private readonly IInlineReplicatedTable _table = table;
     private QuorumState? _verdict;
     private uint _rules;
 
@@ -23,7 +23,7 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : ISmallT
     public void SetProtocolVersion(uint protocolVersion)
     {
         _rules = protocolVersion;
-        Tell(DecisionInput.Rules, writer => writer.UInt32(protocolVersion));
+        Tell(DecisionInput.Rules, writer => writer.WriteUInt32(protocolVersion));
         _table.SetProtocolVersion(protocolVersion);
     }
 
@@ -43,8 +43,8 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : ISmallT
     {
         var writer = new StateWriter();
         DecisionBytes.Write(writer, position);
-        writer.Node(sender);
-        writer.Blob(operation);
+        writer.WriteNodeId(sender);
+        writer.WriteBlob(operation);
         log.Tell(DecisionInput.Operation, writer.ToArray());
         _table.Apply(position, sender, operation);
     }

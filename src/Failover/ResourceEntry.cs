@@ -144,25 +144,25 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public void Write(StateWriter writer)
     {
         SpecText.Write(writer, Spec);
-        writer.Flag(IsRemoved);
-        writer.Byte((byte)Phase);
-        writer.Node(Owner ?? default);
-        writer.UInt64(StartNumber);
-        writer.Text(StartedAs);
-        writer.Text(Why);
-        if (writer.ProtocolVersion == 0) writer.Node(LostWith.Min);
+        writer.WriteBoolean(IsRemoved);
+        writer.WriteByte((byte)Phase);
+        writer.WriteNodeId(Owner ?? default);
+        writer.WriteUInt64(StartNumber);
+        writer.WriteString(StartedAs);
+        writer.WriteString(Why);
+        if (writer.ProtocolVersion == 0) writer.WriteNodeId(LostWith.Min);
         else WriteWho(writer);
-        writer.Flag(IsStopped);
-        writer.Flag(IsHandsOff);
-        writer.Node(MovedTo ?? default);
-        writer.Flag(IsFailbackDue);
-        writer.UInt16((ushort)Failures.Count);
+        writer.WriteBoolean(IsStopped);
+        writer.WriteBoolean(IsHandsOff);
+        writer.WriteNodeId(MovedTo ?? default);
+        writer.WriteBoolean(IsFailbackDue);
+        writer.WriteUInt16((ushort)Failures.Count);
         foreach (var (node, failure) in Failures)
         {
-            writer.Node(node);
-            writer.UInt64(failure.Boot);
-            writer.UInt32((uint)failure.Count);
-            writer.Text(failure.Reason);
+            writer.WriteNodeId(node);
+            writer.WriteUInt64(failure.Boot);
+            writer.WriteUInt32((uint)failure.Count);
+            writer.WriteString(failure.Reason);
         }
     }
 
@@ -171,58 +171,58 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public void WriteDurable(StateWriter writer, bool staysThere)
     {
         SpecText.Write(writer, Spec);
-        writer.Flag(IsStopped);
-        writer.Flag(IsHandsOff);
-        writer.Node(MovedTo ?? default);
+        writer.WriteBoolean(IsStopped);
+        writer.WriteBoolean(IsHandsOff);
+        writer.WriteNodeId(MovedTo ?? default);
         if (writer.ProtocolVersion == 0)
         {
-            writer.Node(Spec.Exclusive ? Owner ?? LostWith.Min : default);
+            writer.WriteNodeId(Spec.Exclusive ? Owner ?? LostWith.Min : default);
             return;
         }
 
-        writer.Flag(IsRemoved);
-        writer.Flag(IsNew);
-        writer.Nodes([.. LostWith.Union((Spec.Exclusive || staysThere) && Holder is { } holder ? [holder] : [])]);
+        writer.WriteBoolean(IsRemoved);
+        writer.WriteBoolean(IsNew);
+        writer.WriteNodeIds([.. LostWith.Union((Spec.Exclusive || staysThere) && Holder is { } holder ? [holder] : [])]);
     }
 
     public static ResourceEntry ReadDurable(ref StateReader reader)
     {
-        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsStopped = reader.Flag(), IsHandsOff = reader.Flag(), MovedTo = NodeOrNull(ref reader) };
-        if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.Flag(), reader.Flag());
-        entry.LostWith.UnionWith(reader.ProtocolVersion > 0 ? reader.Nodes() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
+        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = NodeOrNull(ref reader) };
+        if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.ReadBoolean(), reader.ReadBoolean());
+        entry.LostWith.UnionWith(reader.ProtocolVersion > 0 ? reader.ReadNodeIds() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
         if (reader.ProtocolVersion >= ProtocolVersions.V3) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
         return entry;
     }
 
     public static ResourceEntry Read(ref StateReader reader)
     {
-        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.Flag() };
-        var phase = reader.Byte();
-        if (phase > (byte)Phase.Stopping) reader.Fail();
-        (entry.Phase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.UInt64(), reader.Text(), reader.Text());
+        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
+        var phase = reader.ReadByte();
+        if (phase > (byte)Phase.Stopping) reader.MarkFailed();
+        (entry.Phase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
         if (reader.ProtocolVersion > 0) entry.ReadWho(ref reader);
         else if (NodeOrNull(ref reader) is { } lost) entry.LostWith.Add(lost);
-        (entry.IsStopped, entry.IsHandsOff) = (reader.Flag(), reader.Flag());
+        (entry.IsStopped, entry.IsHandsOff) = (reader.ReadBoolean(), reader.ReadBoolean());
         entry.MovedTo = NodeOrNull(ref reader);
-        entry.IsFailbackDue = reader.Flag();
-        for (var left = reader.Count(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
-            entry.Failures[reader.Node()] = new ResourceFailure(reader.UInt64(), (int)reader.UInt32(), reader.Text());
+        entry.IsFailbackDue = reader.ReadBoolean();
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
+            entry.Failures[reader.ReadNodeId()] = new ResourceFailure(reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString());
         return entry;
     }
 
     private void WriteWho(StateWriter writer)
     {
-        writer.Nodes(LostWith);
-        writer.Flag(IsNew);
-        writer.Node(Promised ?? default);
+        writer.WriteNodeIds(LostWith);
+        writer.WriteBoolean(IsNew);
+        writer.WriteNodeId(Promised ?? default);
     }
 
     private void ReadWho(ref StateReader reader)
     {
-        LostWith.UnionWith(reader.Nodes());
-        IsNew = reader.Flag();
+        LostWith.UnionWith(reader.ReadNodeIds());
+        IsNew = reader.ReadBoolean();
         Promised = NodeOrNull(ref reader);
     }
 
-    private static NodeId? NodeOrNull(ref StateReader reader) => reader.Node() is { Value: not 0 } node ? node : null;
+    private static NodeId? NodeOrNull(ref StateReader reader) => reader.ReadNodeId() is { Value: not 0 } node ? node : null;
 }

@@ -27,7 +27,7 @@ internal sealed partial class ResourceTable
         _awaySaid.TryGetValue(node, out var place) && Members.Keys.All(member => HasStored(member, place)) && !CanAbsentAct;
 
     /// <summary>Nodes that are absent could be quorate without anybody who is here: each alone in mode two-node, or by the votes of the witness.</summary>
-    public bool CanAbsentAct => Verdict is { } verdict && (verdict.QuorateAlone.Any(node => !Members.ContainsKey(node)) || IsEnoughWithout([.. Members.Keys], verdict));
+    public bool CanAbsentAct => Verdict is { } verdict && (verdict.NodesQuorateAlone.Any(node => !Members.ContainsKey(node)) || IsEnoughWithout([.. Members.Keys], verdict));
 
     /// <summary>Its daemon is expected back.</summary>
     public bool IsExpected(NodeId node) => _away.TryGetValue(node, out var away) && away.Milliseconds > 0;
@@ -76,19 +76,19 @@ internal sealed partial class ResourceTable
 
     private void WriteAway(StateWriter writer)
     {
-        writer.UInt16((ushort)_away.Count);
+        writer.WriteUInt16((ushort)_away.Count);
         foreach (var (node, away) in _away)
         {
-            writer.Node(node);
-            writer.UInt64(away.Boot);
-            writer.UInt32(away.Milliseconds);
+            writer.WriteNodeId(node);
+            writer.WriteUInt64(away.Boot);
+            writer.WriteUInt32(away.Milliseconds);
         }
     }
 
     private static SortedDictionary<NodeId, Away> ReadAway(ref StateReader reader)
     {
         SortedDictionary<NodeId, Away> away = [];
-        for (var left = reader.Count(sizeof(ushort) + sizeof(ulong) + sizeof(uint)); left > 0; left--) away[reader.Node()] = new Away(reader.UInt64(), reader.UInt32());
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint)); left > 0; left--) away[reader.ReadNodeId()] = new Away(reader.ReadUInt64(), reader.ReadUInt32());
         return away;
     }
 }

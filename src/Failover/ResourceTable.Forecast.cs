@@ -88,7 +88,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>Nobody is missing who could act alone.</summary>
-    private bool AreAccountedFor(QuorumState verdict) => verdict.QuorateAlone.All(alone => Members.ContainsKey(alone) || _confirmedDown.Contains(alone));
+    private bool AreAccountedFor(QuorumState verdict) => verdict.NodesQuorateAlone.All(alone => Members.ContainsKey(alone) || _confirmedDown.Contains(alone));
 
     /// <summary>What is under way comes to its end. False: nothing was.</summary>
     private bool GoOn()

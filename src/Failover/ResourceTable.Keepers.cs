@@ -39,7 +39,7 @@ internal sealed partial class ResourceTable
         }
 
         if (entry.Holder is { } holder && (Rules > 0 || !Members.ContainsKey(holder))) entry.LostWith.Add(holder);
-        if (Rules > 0 && Verdict is { } verdict) entry.LostWith.UnionWith(verdict.MayHaveActed.Where(node => !Members.ContainsKey(node) && entry.MayRunOn(node) && !_confirmedDown.Contains(node)));
+        if (Rules > 0 && Verdict is { } verdict) entry.LostWith.UnionWith(verdict.PossiblyActiveAbsentNodes.Where(node => !Members.ContainsKey(node) && entry.MayRunOn(node) && !_confirmedDown.Contains(node)));
     }
 
     /// <summary>Exclusive resources that may be on a node as far as this table knows.</summary>

@@ -81,7 +81,7 @@ internal sealed partial class ResourceTable
     /// <summary>A watchdog has reset a missing machine so long after its lease was over; null: that proves nothing, or nobody needs it.</summary>
     public TimeSpan? ResetAfter(NodeId node) =>
         Rules >= PowerRules && Power.Find(node) is { Watchdog: > 0, IsClear: true } machine && !Members.ContainsKey(node) && !_confirmedDown.Contains(node) && !IsExpected(node) && _entries.Exists(entry => IsOfKeeper(entry) && IsWaitingFor(entry, node))
-        && Verdict is { } verdict && !verdict.QuorateAlone.Contains(node) && !verdict.MayHaveActed.Contains(node)
+        && Verdict is { } verdict && !verdict.NodesQuorateAlone.Contains(node) && !verdict.PossiblyActiveAbsentNodes.Contains(node)
             ? TimeSpan.FromMilliseconds(machine.Watchdog * 2.4)   // a feed of a keeper that was frozen still counts, and clocks run unlike
             : null;
 

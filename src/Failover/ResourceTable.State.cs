@@ -29,29 +29,29 @@ internal sealed partial class ResourceTable
 
     private void Write(StateWriter writer, List<ResourceEntry> entries, IReadOnlyCollection<NodeId> down, Action<ResourceEntry> write)
     {
-        writer.UInt64(Digest);
-        writer.Nodes(_standby);
-        writer.Nodes(down);
+        writer.WriteUInt64(Digest);
+        writer.WriteNodeIds(_standby);
+        writer.WriteNodeIds(down);
         if (writer.ProtocolVersion > 0)
         {
-            writer.Nodes(_goneForGood);
+            writer.WriteNodeIds(_goneForGood);
             WriteAway(writer);
         }
 
-        writer.UInt16((ushort)entries.Count);
+        writer.WriteUInt16((ushort)entries.Count);
         entries.ForEach(write);
         if (writer.ProtocolVersion > 0) _absences.Write(writer);
     }
 
     private void Read(ref StateReader reader, ReadEntry read)
     {
-        var (digest, standby, confirmedDown) = (reader.UInt64(), reader.Nodes(), reader.Nodes());
-        var (goneForGood, away) = reader.ProtocolVersion > 0 ? (reader.Nodes(), ReadAway(ref reader)) : ([], []);
+        var (digest, standby, confirmedDown) = (reader.ReadUInt64(), reader.ReadNodeIds(), reader.ReadNodeIds());
+        var (goneForGood, away) = reader.ProtocolVersion > 0 ? (reader.ReadNodeIds(), ReadAway(ref reader)) : ([], []);
         List<ResourceEntry> entries = [];
-        for (var left = reader.Count(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
+        for (var left = reader.ReadCount(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
         var absences = reader.ProtocolVersion > 0 ? Absences.Read(ref reader) : new Absences();
         var power = reader.ProtocolVersion >= PowerRules ? PowerTable.Read(ref reader) : new PowerTable();
-        if (Relations.AreMalformed(entries.Select(static entry => entry.Spec))) reader.Fail();
+        if (Relations.AreMalformed(entries.Select(static entry => entry.Spec))) reader.MarkFailed();
         if (reader.HasFailed) return;
         (_absences, Power) = (absences, power);
         Digest = digest;

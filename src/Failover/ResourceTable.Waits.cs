@@ -22,7 +22,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>Absent nodes that can act all alone, and of which nobody has vouched that they are down: the view is not clear before they are back.</summary>
-    public IEnumerable<NodeId> Unaccounted => !IsClear && Rules > 0 && Verdict is { } verdict ? verdict.QuorateAlone.Where(node => !Members.ContainsKey(node) && !_confirmedDown.Contains(node)) : [];
+    public IEnumerable<NodeId> Unaccounted => !IsClear && Rules > 0 && Verdict is { } verdict ? verdict.NodesQuorateAlone.Where(node => !Members.ContainsKey(node) && !_confirmedDown.Contains(node)) : [];
 
     private string WaitsForClear(ResourceEntry entry) => !entry.Spec.ServesBothSides && Unaccounted.ToList() is { Count: > 0 } alone
         ? $"node {string.Join(" and node ", alone)} can act alone and may have it; {WaysOut(alone[0], "it starts")}"

@@ -9,7 +9,7 @@ internal sealed partial class HeldResources
     private ImmutableDictionary<ulong, bool> _exclusiveOverrides = ImmutableDictionary<ulong, bool>.Empty;
 
     /// <summary>Whether an exclusive resource may still be active on this node.</summary>
-    public bool HasExclusive => _isAdopting || _held.Any(supervisor => GetCurrentRecord(supervisor).Exclusive is not false);
+    public bool HasExclusiveResource => _isAdopting || _supervisors.Any(supervisor => GetCurrentRecord(supervisor).Exclusive is not false);
 
     /// <summary>Returns the record to persist for a resource, with the latest value of its exclusive flag.</summary>
     private HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) => _exclusiveOverrides.TryGetValue(supervisor.Record.Hold, out var isExclusive) ? supervisor.Record with { Exclusive = isExclusive } : supervisor.Record;
@@ -17,7 +17,7 @@ internal sealed partial class HeldResources
     /// <summary>Updates the exclusive flag when the daemon repeats a start command.</summary>
     /// <param name="supervisor">The supervisor of the hold that the command names.</param>
     /// <param name="isExclusive">The new value, or null if the daemon is too old to send it.</param>
-    private void UpdateExclusive(ResourceSupervisor supervisor, bool? isExclusive)
+    private void UpdateExclusiveFlag(ResourceSupervisor supervisor, bool? isExclusive)
     {
         if (isExclusive is not { } newValue || GetCurrentRecord(supervisor).Exclusive == newValue) return;
         _exclusiveOverrides = _exclusiveOverrides.SetItem(supervisor.Record.Hold, newValue);

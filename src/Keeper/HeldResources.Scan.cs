@@ -18,26 +18,26 @@ internal sealed partial class HeldResources
         await scanner.RemoveDropInsAsync();
     }
 
-    private void StartScan(ulong number)
+    private void StartUnmanagedScan(ulong number)
     {
         KeeperCommand.AddScanTarget[] all = [.. _scanTargets];
         _scanTargets.Clear();
         if (!_scan.IsCompleted) return;
-        _scan = Task.Run(() => ScanAsync(number, all));
+        _scan = Task.Run(() => ScanForUnmanagedAsync(number, all));
         _scan.LogOnFailure("the scan for unmanaged resources");
     }
 
-    private async Task ScanAsync(ulong number, KeeperCommand.AddScanTarget[] all)
+    private async Task ScanForUnmanagedAsync(ulong number, KeeperCommand.AddScanTarget[] all)
     {
         try
         {
-            var targets = all.Where(each => !IsHeld(each.Name)).Select(each => (Resource: each, Latest: GetLatestHold(each.Name))).ToList();
-            KeeperCommand.AddScanTarget[] held = [.. _held.Select(static supervisor => new KeeperCommand.AddScanTarget(supervisor.Record.Name, supervisor.Record.Type, supervisor.Record.Settings))];
+            var targets = all.Where(each => !IsHeld(each.Name)).Select(each => (Resource: each, Latest: GetLatestHoldId(each.Name))).ToList();
+            KeeperCommand.AddScanTarget[] held = [.. _supervisors.Select(static supervisor => new KeeperCommand.AddScanTarget(supervisor.Record.Name, supervisor.Record.Type, supervisor.Record.Settings))];
             var (seen, warnings) = await scanner.ScanAsync([.. targets.Select(static each => each.Resource)], held);
             lock (_gate)
             {
                 // Skip resources that were started or stopped during the scan: it may have seen the keeper's own instance.
-                var names = targets.Where(each => seen.Contains(each.Resource.Name) && !IsHeld(each.Resource.Name) && _latestHolds.GetValueOrDefault(each.Resource.Name) == each.Latest).Select(static each => each.Resource.Name);
+                var names = targets.Where(each => seen.Contains(each.Resource.Name) && !IsHeld(each.Resource.Name) && _latestHoldIds.GetValueOrDefault(each.Resource.Name) == each.Latest).Select(static each => each.Resource.Name);
                 _lastScanResult = new KeeperEvent.ScanResult(number, [.. names], warnings);
                 SendScanResult();
             }
@@ -60,13 +60,13 @@ internal sealed partial class HeldResources
 
     private void SendScanResult()
     {
-        if (_lastScanResult is { } seen) SendEvent(seen with { Names = [.. seen.Names.Where(name => !IsHeld(name))], Remarks = [.. seen.Remarks!, .. _held.Select(static supervisor => supervisor.ConflictWarning).OfType<ScanWarning>()] });   // This keeper always sets Remarks.
+        if (_lastScanResult is { } seen) SendEvent(seen with { Names = [.. seen.Names.Where(name => !IsHeld(name))], Remarks = [.. seen.Remarks!, .. _supervisors.Select(static supervisor => supervisor.ConflictWarning).OfType<ScanWarning>()] });   // This keeper always sets Remarks.
     }
 
-    private ulong GetLatestHold(string name)
+    private ulong GetLatestHoldId(string name)
     {
-        lock (_gate) return _latestHolds.GetValueOrDefault(name);
+        lock (_gate) return _latestHoldIds.GetValueOrDefault(name);
     }
 
-    private bool IsHeld(string name) => _held.Any(supervisor => supervisor.Record.Name == name);
+    private bool IsHeld(string name) => _supervisors.Any(supervisor => supervisor.Record.Name == name);
 }

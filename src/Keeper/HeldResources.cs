@@ -18,36 +18,36 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     private readonly Lock _gate = new();
 
     /// <summary>The final state of the last hold of each resource that is not currently held, by resource name.</summary>
-    private readonly Dictionary<string, HeldResourceStatus> _ended = [];
+    private readonly Dictionary<string, HeldResourceStatus> _finalStatusByName = [];
 
     /// <summary>The ID of the most recent hold of each known resource, by resource name.</summary>
-    private readonly Dictionary<string, ulong> _latestHolds = [];
+    private readonly Dictionary<string, ulong> _latestHoldIds = [];
 
-    private ImmutableArray<ResourceSupervisor> _held = [];   // Immutable, so it can be read without the lock.
+    private ImmutableArray<ResourceSupervisor> _supervisors = [];   // Immutable, so it can be read without the lock.
     private volatile bool _isAdopting = true;   // True until the previous keeper's resources are in _held.
-    private ChannelWriter<KeeperEvent>? _daemon;
+    private ChannelWriter<KeeperEvent>? _daemonEvents;
     private bool _daemonSentVersion;   // The daemon sent a version, so it understands events added after the first release.
     private TaskCompletionSource? _handoverDone;   // Non-null once a permanent shutdown has begun.
 
     /// <summary>Whether every resource has stopped completely.</summary>
-    public bool IsEmpty => _held.IsEmpty;
+    public bool IsEmpty => _supervisors.IsEmpty;
 
     /// <summary>Adopts the resources of the previous keeper. Returns when those that the lease no longer covers have stopped or are stuck.</summary>
-    /// <exception cref="StartException">The previous keeper held a resource that this version does not support.</exception>
+    /// <exception cref="KeeperStartException">The previous keeper held a resource that this version does not support.</exception>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
     {
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
         var adopted = records.Select(CreateAdoptedSupervisor).ToList();
-        await types.AdoptAsync(records);
+        await types.GuardAdoptedAddressesAsync(records);
         lock (_gate)
         {
-            foreach (var record in records) _latestHolds[record.Name] = record.Hold;
-            foreach (var supervisor in adopted) Add(supervisor).Begin(Task.CompletedTask, isAdopted: true);
+            foreach (var record in records) _latestHoldIds[record.Name] = record.Hold;
+            foreach (var supervisor in adopted) AddSupervisor(supervisor).StartSupervising(Task.CompletedTask, isAdopted: true);
             _isAdopting = false;
         }
 
-        foreach (var supervisor in _held.Where(supervisor => supervisor.Record.State is HeldState.Stopping)) supervisor.Stop("stopped on request");
-        if (lease.StopAllIfExpired(ForceStopAll)) await Task.WhenAll(_held.Select(static supervisor => Task.WhenAny(supervisor.Completion, supervisor.Stuck)));
+        foreach (var supervisor in _supervisors.Where(supervisor => supervisor.Record.State is HeldState.Stopping)) supervisor.RequestStop("stopped on request");
+        if (lease.StopAllIfExpired(ForceStopAll)) await Task.WhenAll(_supervisors.Select(static supervisor => Task.WhenAny(supervisor.Completion, supervisor.FirstStopFailure)));
     }
 
     /// <summary>Executes a daemon command. Commands other than hello are rejected unless they come from the connection that sent hello last.</summary>
@@ -57,13 +57,13 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         lock (_gate)
         {
             if (command is KeeperCommand.Hello hello) HandleHello(hello, from);
-            else if (from != _daemon) from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
-            else if (command is KeeperCommand.Start start) Start(start);
-            else if (command is KeeperCommand.Stop stop) Stop(stop);
+            else if (from != _daemonEvents) from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
+            else if (command is KeeperCommand.Start start) HandleStartCommand(start);
+            else if (command is KeeperCommand.Stop stop) HandleStopCommand(stop);
             else if (command is KeeperCommand.Leave) _handoverDone?.TrySetResult();
             else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax) _scanTargets.Add(seek);
-            else if (command is KeeperCommand.Scan look) StartScan(look.Number);
-            else if (command is KeeperCommand.Announce) Announce();
+            else if (command is KeeperCommand.Scan look) StartUnmanagedScan(look.Number);
+            else if (command is KeeperCommand.Announce) AnnounceAddresses();
             else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand) watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
         }
     }
@@ -71,17 +71,17 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     /// <summary>Returns whether a connection belongs to the active daemon, the last one to send hello.</summary>
     public bool IsActiveDaemon(ChannelWriter<KeeperEvent> from)
     {
-        lock (_gate) return from == _daemon;
+        lock (_gate) return from == _daemonEvents;
     }
 
     /// <summary>Begins a permanent shutdown: asks the daemon to stop the held resources in dependency order, so that they start on other nodes. Completes when nothing remains to be stopped, which lease expiry also achieves.</summary>
-    public Task HandOverAsync()
+    public Task HandOverForShutdownAsync()
     {
         lock (_gate)
         {
             _handoverDone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             if (_daemonSentVersion) SendEvent(new KeeperEvent.Leaving());
-            var willBeStopped = _daemon is null ? !lease.IsUnlimited : _daemonSentVersion;   // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
+            var willBeStopped = _daemonEvents is null ? !lease.IsUnlimited : _daemonSentVersion;   // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
             if (IsEmpty || !willBeStopped) _handoverDone.SetResult();
             return _handoverDone.Task;
         }
@@ -90,31 +90,31 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     /// <summary>Forces all resources to stop immediately because the lease has expired.</summary>
     public void ForceStopAll()
     {
-        foreach (var supervisor in _held) supervisor.ForceStop();
+        foreach (var supervisor in _supervisors) supervisor.ForceStop();
     }
 
     private void HandleHello(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> daemon)
     {
-        if (daemon != _daemon) _daemon?.TryComplete();
-        (_daemon, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
-        log.WriteLine($"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _held.Select(supervisor => supervisor.Record.Name)))}");
-        var held = _held.Select(supervisor => new HeldResourceStatus(supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.Reason, supervisor.LeaseEnded, GetCurrentRecord(supervisor).Exclusive));
-        SendEvent(new KeeperEvent.Inventory([.. held, .. _ended.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true));
-        foreach (var supervisor in _held) ReportProblem(supervisor);
+        if (daemon != _daemonEvents) _daemonEvents?.TryComplete();
+        (_daemonEvents, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
+        log.WriteLine($"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
+        var held = _supervisors.Select(supervisor => new HeldResourceStatus(supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription, supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive));
+        SendEvent(new KeeperEvent.Inventory([.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true));
+        foreach (var supervisor in _supervisors) ReportProblem(supervisor);
         if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
     }
 
-    private void Start(KeeperCommand.Start start)
+    private void HandleStartCommand(KeeperCommand.Start start)
     {
-        if (_held.FirstOrDefault(supervisor => supervisor.Record.Hold == start.Hold) is { } same)
+        if (_supervisors.FirstOrDefault(supervisor => supervisor.Record.Hold == start.Hold) is { } same)
         {
-            UpdateExclusive(same, start.Exclusive);
+            UpdateExclusiveFlag(same, start.Exclusive);
             if (same.Problem is not null) ReportProblem(same);
             else if (same.Record.State is HeldState.Running) SendEvent(new KeeperEvent.Running(start.Name, start.Hold));
             return;
         }
 
-        if (_ended.GetValueOrDefault(start.Name) is { } ended && ended.Hold == start.Hold)
+        if (_finalStatusByName.GetValueOrDefault(start.Name) is { } ended && ended.Hold == start.Hold)
         {
             SendStopped(ended);
             return;
@@ -126,9 +126,9 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
             return;
         }
 
-        _latestHolds[start.Name] = start.Hold;
-        var older = _held.Where(supervisor => supervisor.Record.Name == start.Name).ToList();
-        foreach (var supervisor in older) supervisor.Stop("was replaced by a newer start");
+        _latestHoldIds[start.Name] = start.Hold;
+        var older = _supervisors.Where(supervisor => supervisor.Record.Name == start.Name).ToList();
+        foreach (var supervisor in older) supervisor.RequestStop("was replaced by a newer start");
         // Handle any lease expiry first: resources from the expired lease must stop, and the new hold must not be stopped with them.
         lease.StopAllIfExpired(ForceStopAll);
         if (ValidateStart(start) is { } error)
@@ -137,7 +137,7 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
             return;
         }
 
-        if (lease.IsExpired || (start.Breaks is { } breaks && breaks != lease.HandledExpiries))
+        if (lease.IsExpired || (start.Breaks is { } breaks && breaks != lease.HandledExpiryCount))
         {
             RejectStart(start, "was not started because this node's lease has expired", leaseEnded: true);
             return;
@@ -155,18 +155,18 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         try
         {
             var record = new HoldRecord(start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path, start.Exclusive);
-            var supervisor = Add(CreateSupervisor(record));
+            var supervisor = AddSupervisor(CreateSupervisor(record));
             // Persist the hold before starting it, so that the next keeper finds it no matter when this one exits.
             if (!TrySaveState(out var reason))
             {
-                Remove(supervisor);
+                RemoveSupervisor(supervisor);
                 group?.Remove();
                 CompleteHold(new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, LeaseEnded: false), lackedPrerequisites: true, CanSaveState);
                 return;
             }
 
-            _ended.Remove(start.Name);
-            supervisor.Begin(Task.WhenAll([.. older.Select(each => each.Completion), Task.Delay(_restarts.GetDelay(start.Name))]), isAdopted: false);
+            _finalStatusByName.Remove(start.Name);
+            supervisor.StartSupervising(Task.WhenAll([.. older.Select(each => each.Completion), Task.Delay(_restartBackoff.GetDelay(start.Name))]), isAdopted: false);
             lease.Wake();
         }
         catch (ResourceException e)
@@ -182,22 +182,22 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     private string? ValidateStart(KeeperCommand.Start start)
     {
         if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax) return $"stop_timeout_ms must be between 0 and {StopTimeoutMsMax}";
-        return _held.Length >= KeeperDirectory.ResourcesMax ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources" : null;
+        return _supervisors.Length >= KeeperDirectory.ResourcesMax ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources" : null;
     }
 
     private void RejectStart(KeeperCommand.Start start, string reason, bool leaseEnded) =>
         CompleteHold(new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, leaseEnded), lackedPrerequisites: false, static () => true);
 
-    private void Stop(KeeperCommand.Stop stop)
+    private void HandleStopCommand(KeeperCommand.Stop stop)
     {
-        var held = _held.FirstOrDefault(supervisor => supervisor.Record.Hold == stop.Hold);
-        if (held is not null) held.Stop("stopped on request", stop.StopTimeoutMs);
+        var held = _supervisors.FirstOrDefault(supervisor => supervisor.Record.Hold == stop.Hold);
+        if (held is not null) held.RequestStop("stopped on request", stop.StopTimeoutMs);
         else SendEvent(new KeeperEvent.Stopped(stop.Name, stop.Hold, "is not running on this node", Failed: false, LeaseEnded: false));
     }
 
-    private void Announce()
+    private void AnnounceAddresses()
     {
-        foreach (var supervisor in _held) supervisor.Announce();
+        foreach (var supervisor in _supervisors) supervisor.AnnounceAddress();
     }
 
     /// <summary>Sends the watchdog status, but only to the daemon that requested it. Another daemon may not understand the event.</summary>
@@ -205,7 +205,7 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     {
         lock (_gate)
         {
-            if (requester == _daemon) SendEvent(status);
+            if (requester == _daemonEvents) SendEvent(status);
         }
     }
 
@@ -213,8 +213,8 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     {
         lock (_gate)
         {
-            var (record, reason) = (supervisor.Record, supervisor.Reason);
-            if (!supervisor.IsHeld) Remove(supervisor);
+            var (record, reason) = (supervisor.Record, supervisor.StateDescription);
+            if (!supervisor.MayBeActive) RemoveSupervisor(supervisor);
             if (!TrySaveState(out var failure)) log.WriteLine(failure);
             if (supervisor.Problem is not null) ReportProblem(supervisor);
             else if (record.State is HeldState.Running)
@@ -222,7 +222,7 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
                 log.WriteLine($"{record.Name}: is running");
                 SendEvent(new KeeperEvent.Running(record.Name, record.Hold));
             }
-            else if (!supervisor.IsHeld) CompleteHold(new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.LeaseEnded), supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
+            else if (!supervisor.MayBeActive) CompleteHold(new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.WasStoppedByLeaseExpiry), supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
             if (IsEmpty) _handoverDone?.TrySetResult();
         }
     }
@@ -238,18 +238,18 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     {
         log.WriteLine($"{ended.Name}: {ended.Reason}");
         SendStopped(ended);
-        if (_latestHolds[ended.Name] != ended.Hold) return;
-        if (_ended.Count >= KeeperDirectory.ResourcesMax) Forget(_ended.Keys.First());
-        _latestHolds[ended.Name] = ended.Hold;
-        _ended[ended.Name] = ended;
+        if (_latestHoldIds[ended.Name] != ended.Hold) return;
+        if (_finalStatusByName.Count >= KeeperDirectory.ResourcesMax) ForgetResource(_finalStatusByName.Keys.First());
+        _latestHoldIds[ended.Name] = ended.Hold;
+        _finalStatusByName[ended.Name] = ended;
         if (ended.State is HeldState.Failed) RecordFailure(ended, lackedPrerequisites, hasPrerequisites);
     }
 
-    private void Forget(string name)
+    private void ForgetResource(string name)
     {
-        _ended.Remove(name);
-        _latestHolds.Remove(name);
-        _restarts.Reset(name);
+        _finalStatusByName.Remove(name);
+        _latestHoldIds.Remove(name);
+        _restartBackoff.Reset(name);
     }
 
     private void SendStopped(HeldResourceStatus ended) =>
@@ -258,9 +258,9 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     /// <summary>Queues an event for the daemon. If the queue is full, the connection is closed; after reconnecting, the daemon gets the current state in <see cref="KeeperEvent.Inventory"/>.</summary>
     private void SendEvent(KeeperEvent keeperEvent)
     {
-        if (_daemon is null || _daemon.TryWrite(keeperEvent)) return;
-        _daemon.TryComplete();
-        _daemon = null;
+        if (_daemonEvents is null || _daemonEvents.TryWrite(keeperEvent)) return;
+        _daemonEvents.TryComplete();
+        _daemonEvents = null;
     }
 
     private ResourceSupervisor CreateAdoptedSupervisor(HoldRecord record)
@@ -271,7 +271,7 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         }
         catch (ResourceException e)
         {
-            throw new StartException(ExitCode.BadState, $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
+            throw new KeeperStartException(ExitCode.DirectoryInUse, $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
         }
     }
 
@@ -279,18 +279,18 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     {
         var resource = types.Create(record);
         resource.OnAddressConflict(ReportAddressConflicts);
-        return new ResourceSupervisor(record, lease.HandledExpiries, resource, OnStateChanged);
+        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, OnStateChanged);
     }
 
-    private ResourceSupervisor Add(ResourceSupervisor supervisor)
+    private ResourceSupervisor AddSupervisor(ResourceSupervisor supervisor)
     {
-        ImmutableInterlocked.Update(ref _held, held => held.Add(supervisor));
+        ImmutableInterlocked.Update(ref _supervisors, held => held.Add(supervisor));
         return supervisor;
     }
 
-    private void Remove(ResourceSupervisor supervisor)
+    private void RemoveSupervisor(ResourceSupervisor supervisor)
     {
-        ImmutableInterlocked.Update(ref _held, held => held.Remove(supervisor));
+        ImmutableInterlocked.Update(ref _supervisors, held => held.Remove(supervisor));
         _exclusiveOverrides = _exclusiveOverrides.Remove(supervisor.Record.Hold);
     }
 
@@ -304,7 +304,7 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         failure = "";
         try
         {
-            HoldFile.Create([.. _held.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.LeaseExpiryCount))], lease.HandledExpiries).Write(stateFile);
+            HoldFile.Create([.. _supervisors.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.LeaseExpiryCount))], lease.HandledExpiryCount).Write(stateFile);
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -32,7 +32,7 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
         new(CurrentBootId, held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running).Select(static each => each.Breaks).Append(handledExpiries).Min(), [.. held.Select(static each => each.Record)]);
 
     /// <summary>Reads the state that a previous keeper wrote during this boot. Returns an empty state if there is none.</summary>
-    /// <exception cref="StartException">The file cannot be read or parsed (exit code 74).</exception>
+    /// <exception cref="KeeperStartException">The file cannot be read or parsed (exit code 74).</exception>
     public static HoldFile Read(string path)
     {
         try
@@ -42,7 +42,7 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot read the previous keeper's state file {path}: {e.Message}. "
+            throw new KeeperStartException(ExitCode.IoError, $"membership-keeper: cannot read the previous keeper's state file {path}: {e.Message}. "
                 + "Stop any resources that are still running (their processes have MEMBERSHIP_HOLD in their environment), then remove the file.");
         }
     }

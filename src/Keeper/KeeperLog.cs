@@ -6,12 +6,12 @@ namespace Membership.Keeper;
 /// <summary>Writes the keeper's log to standard error. Logging never blocks: lines are dropped when the queue is full.</summary>
 internal sealed class KeeperLog
 {
-    private const int LinesMax = 1000;
+    private const int QueuedLinesMax = 1000;
 
     /// <summary>The maximum length of a log line in characters, enough for an exception with its stack trace.</summary>
-    private const int LineMax = 8000;
+    private const int LineLengthMax = 8000;
 
-    private readonly Channel<string> _lines = Channel.CreateBounded<string>(new BoundedChannelOptions(LinesMax)
+    private readonly Channel<string> _lines = Channel.CreateBounded<string>(new BoundedChannelOptions(QueuedLinesMax)
     {
         SingleReader = true,
         FullMode = BoundedChannelFullMode.DropWrite,
@@ -43,7 +43,7 @@ internal sealed class KeeperLog
             {
                 try
                 {
-                    target.WriteLine(OneLine.Sanitize(line.ReplaceLineEndings(" "), LineMax));
+                    target.WriteLine(SingleLineText.Sanitize(line.ReplaceLineEndings(" "), LineLengthMax));
                 }
                 catch (IOException)
                 {

@@ -16,12 +16,12 @@ namespace Membership.Keeper;
 /// <summary>The keeper's main routine: locks the directory, adopts the resources recorded there, serves the daemon, and shuts down. Running resources are left for the next keeper, unless systemd is stopping the unit permanently.</summary>
 internal static class KeeperProcess
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private const UnixFileMode OwnerFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode WorldWritableFile = OwnerFile | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
-    private const string LockName = "lock";
-    private const string StateName = "held.json";
-    private const string WatchdogName = "watchdog.json";
+    private const UnixFileMode OwnerOnlyDirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnerOnlyFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode WorldWritableFileMode = OwnerOnlyFileMode | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+    private const string LockFileName = "lock";
+    private const string StateFileName = "held.json";
+    private const string WatchdogFileName = "watchdog.json";
     private const int Backlog = 16;
 
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
@@ -32,8 +32,8 @@ internal static class KeeperProcess
 
     /// <summary>Runs the keeper until it shuts down, and returns the process exit code.</summary>
     /// <param name="watchdogs">Opens the watchdog devices that can reset this host.</param>
-    /// <exception cref="StartException">The keeper cannot use its directory.</exception>
-    public static async Task<int> RunAsync(CommandLine options, IWatchdogProvider watchdogs)
+    /// <exception cref="KeeperStartException">The keeper cannot use its directory.</exception>
+    public static async Task<int> RunAsync(KeeperCommandLine options, IWatchdogProvider watchdogs)
     {
         // Mark inherited file descriptors close-on-exec, so that they do not leak into child processes.
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
@@ -44,25 +44,25 @@ internal static class KeeperProcess
         var log = new KeeperLog(Console.Error);
         if (!ProcessCalls.TryBecomeSubreaper()) log.WriteLine($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Libc.Describe(Libc.Errno)}");
         var fatal = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var failures = BackgroundTasks.Watch(failure =>
+        using var failures = BackgroundTasks.SubscribeToFailures(failure =>
         {
             var outcome = failure.IsFatal ? "the keeper exits, and the next keeper adopts its resources" : "the keeper keeps running";
-            log.WriteLine($"{failure.Work} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
-            if (failure.IsFatal) fatal.TrySetResult(ExitCode.Internal);
+            log.WriteLine($"{failure.TaskDescription} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
+            if (failure.IsFatal) fatal.TrySetResult(ExitCode.InternalError);
         });
         try
         {
-            Directory.CreateDirectory(options.Directory, OwnerOnly);
+            Directory.CreateDirectory(options.RuntimeDirectory, OwnerOnlyDirectoryMode);
             // The directory lock and the lease page are never disposed: background threads use them until the process exits.
-            var directoryLock = LockDirectory(options.Directory);
-            var page = LeasePage.Create(KeeperDirectory.GetLeasePath(options.Directory));
+            var directoryLock = LockDirectory(options.RuntimeDirectory);
+            var page = LeasePage.Create(KeeperDirectory.GetLeasePath(options.RuntimeDirectory));
             var code = await await Task.WhenAny(ServeAsync(options, page, watchdogs, log), fatal.Task);
             GC.KeepAlive(directoryLock);
             return code;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            throw new StartException(ExitCode.InputOutput, $"membership-keeper: cannot use directory {options.Directory}: {e.Message}");
+            throw new KeeperStartException(ExitCode.IoError, $"membership-keeper: cannot use directory {options.RuntimeDirectory}: {e.Message}");
         }
         finally
         {
@@ -70,7 +70,7 @@ internal static class KeeperProcess
         }
     }
 
-    private static async Task<int> ServeAsync(CommandLine options, LeasePage page, IWatchdogProvider watchdogs, KeeperLog log)
+    private static async Task<int> ServeAsync(KeeperCommandLine options, LeasePage page, IWatchdogProvider watchdogs, KeeperLog log)
     {
         using var shutdown = new CancellationTokenSource();
         var stopRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -82,37 +82,37 @@ internal static class KeeperProcess
 
         using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
         using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
-        var manager = ServiceManager.FromEnvironment((state, reason) => log.WriteLine($"cannot send {state} to systemd: {reason}"));
-        var feeding = FeedWatchdogAsync(manager, shutdown.Token);   // Started first: adopting resources may take longer than systemd's watchdog timeout.
-        feeding.StopOnFailure("feeding the service manager's watchdog");
-        var stateFile = Path.Combine(options.Directory, StateName);
+        var manager = SystemdNotifier.FromEnvironment((state, reason) => log.WriteLine($"cannot send {state} to systemd: {reason}"));
+        var feeding = FeedSystemdWatchdogAsync(manager, shutdown.Token);   // Started first: adopting resources may take longer than systemd's watchdog timeout.
+        feeding.StopProcessOnFailure("feeding the service manager's watchdog");
+        var stateFile = Path.Combine(options.RuntimeDirectory, StateFileName);
         var previousState = HoldFile.Read(stateFile);
         var lease = new LeaseMonitor(page, previousState.Breaks);
         var children = new ChildProcesses();
         var interfaces = new InterfaceMonitor();
-        var hostQueries = new HostQueries(Path.Combine(options.Directory, "watchdog.answer"), children);
-        var watchdog = new WatchdogController(watchdogs, new DescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync, Path.Combine(options.Directory, WatchdogName), log);
-        var resources = new HeldResources(stateFile, lease, new ResourceFactory(options.Directory, page, lease, interfaces, children, log), new UnmanagedResourceScanner(options.Directory, interfaces, children, log), watchdog, log);
+        var hostQueries = new HostQueries(Path.Combine(options.RuntimeDirectory, "watchdog.answer"), children);
+        var watchdog = new WatchdogController(watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync, Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
+        var resources = new HeldResources(stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log), new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log), watchdog, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
-        watchdog.Start(DescriptorStore.GetInherited(), () => !lease.IsExpired, () => !resources.HasExclusive || lease.IsUnlimited);
-        var fencing = new FenceExecutor(options.Directory, lease, children, log);
-        await fencing.KillOrphansAsync();
+        watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () => !resources.HasExclusiveResource || lease.IsUnlimited);
+        var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log);
+        await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
         lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.ForceStopAll);
 
-        using var listener = Listen(KeeperDirectory.GetSocketPath(options.Directory), OwnerFile);
-        if (TryListen(KeeperDirectory.GetCommandSocketPath(options.Directory), log) is { } commands) new LockCommandServer(commands, log).Start();   // Not disposed: the server's thread uses the socket until the process exits.
-        log.WriteLine($"listening in {options.Directory}");
-        var server = new DaemonServer(listener, resources, new ProbeRunner(children), fencing, log);
+        using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
+        if (TryListenForLockCommands(KeeperDirectory.GetLockCommandSocketPath(options.RuntimeDirectory), log) is { } commands) new LockCommandServer(commands, log).Start();   // Not disposed: the server's thread uses the socket until the process exits.
+        log.WriteLine($"listening in {options.RuntimeDirectory}");
+        var server = new DaemonCommandServer(listener, resources, new ProbeRunner(children), fencing, log);
         var serving = server.RunAsync(shutdown.Token);
-        var idle = options.IdleExit ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token) : Task.Delay(Timeout.Infinite, shutdown.Token);
-        idle.StopOnFailure("waiting for the keeper to become idle");
+        var idle = options.ExitWhenIdle ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token) : Task.Delay(Timeout.Infinite, shutdown.Token);
+        idle.StopProcessOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
-        var isPermanent = stopRequested.Task.IsCompleted && await QueryUnitJobAsync(options.Directory, children) == UnitJob.Stop;
+        var isPermanent = stopRequested.Task.IsCompleted && await QueryUnitJobAsync(options.RuntimeDirectory, children) == UnitJob.Stop;
         if (isPermanent)
         {
             log.WriteLine("stopping: resources are being handed over to other nodes");
-            await resources.HandOverAsync();
+            await resources.HandOverForShutdownAsync();
             await resources.RemoveDropInsAsync();
         }
 
@@ -126,9 +126,9 @@ internal static class KeeperProcess
     }
 
     /// <summary>Sends keep-alive notifications to systemd. If the keeper freezes or its thread pool starves, systemd kills it and the next keeper adopts the resources.</summary>
-    private static async Task FeedWatchdogAsync(ServiceManager manager, CancellationToken cancellationToken)
+    private static async Task FeedSystemdWatchdogAsync(SystemdNotifier manager, CancellationToken cancellationToken)
     {
-        if (manager.WatchdogInterval is not { } interval) return;
+        if (manager.WatchdogFeedInterval is not { } interval) return;
         using var timer = new PeriodicTimer(interval);
         try
         {
@@ -148,7 +148,7 @@ internal static class KeeperProcess
         try
         {
             using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "systemd.answer"));
-            return await UnitJobs.QueryAsync(async command => await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobs.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null);
+            return await UnitJobQuery.QueryAsync(async command => await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null);
         }
         catch (ResourceException)
         {
@@ -159,23 +159,23 @@ internal static class KeeperProcess
     /// <summary>Takes the exclusive lock on the keeper's directory. The kernel releases it when the process exits.</summary>
     private static FileStream LockDirectory(string directory)
     {
-        var path = Path.Combine(directory, LockName);
+        var path = Path.Combine(directory, LockFileName);
         try
         {
             return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
         catch (IOException e) when (File.Exists(path))
         {
-            throw new StartException(ExitCode.BadState, $"membership-keeper: another keeper is already using {directory}: {e.Message}");
+            throw new KeeperStartException(ExitCode.DirectoryInUse, $"membership-keeper: another keeper is already using {directory}: {e.Message}");
         }
     }
 
     /// <summary>Opens the socket for <c>mbr lock run</c> commands, or returns null. Without it, those commands lose the keeper as one of their safeguards.</summary>
-    private static Socket? TryListen(string path, KeeperLog log)
+    private static Socket? TryListenForLockCommands(string path, KeeperLog log)
     {
         try
         {
-            return Listen(path, WorldWritableFile);
+            return Listen(path, WorldWritableFileMode);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {

@@ -13,19 +13,19 @@ internal sealed class LeaseMonitor(LeasePage page, long expiryCount)
 
     private readonly Lock _gate = new();
     private readonly WakeSignal _wake = new();
-    private long _handledExpiries = expiryCount;
+    private long _handledExpiryCount = expiryCount;
 
     /// <summary>Raised when the lease is expired or has expired since the last check, for work that depends on the lease but is not a resource (fencing). Handlers must not block.</summary>
     public event Action? Expired;
 
     /// <summary>The number of lease expiries that the keeper has handled.</summary>
-    public long HandledExpiries => Volatile.Read(ref _handledExpiries);
+    public long HandledExpiryCount => Volatile.Read(ref _handledExpiryCount);
 
     /// <summary>Whether the lease is currently expired, so that no resource may run.</summary>
-    public bool IsExpired => LeasePage.Now >= page.Read();
+    public bool IsExpired => LeasePage.MonotonicNowNs >= page.ReadDeadline();
 
     /// <summary>Whether the lease is unlimited, which it stays until a daemon writes a new deadline.</summary>
-    public bool IsUnlimited => page.Read() == LeasePage.Unlimited;
+    public bool IsUnlimited => page.ReadDeadline() == LeasePage.UnlimitedDeadline;
 
     /// <summary>Returns whether the lease is valid and has not expired since the page showed the given expiry count.</summary>
     public bool IsValidSince(long expiryCount) => !IsExpired && page.ExpiryCount == expiryCount;   // Order matters: the writer increments the count before it stores the new deadline.
@@ -38,10 +38,10 @@ internal sealed class LeaseMonitor(LeasePage page, long expiryCount)
         {
             var isExpired = IsExpired;   // Read first: the writer increments the count before it stores the new deadline.
             var currentCount = page.ExpiryCount;
-            if (currentCount == _handledExpiries && !isExpired) return false;
+            if (currentCount == _handledExpiryCount && !isExpired) return false;
             forceStopAll();
             Expired?.Invoke();
-            Volatile.Write(ref _handledExpiries, currentCount);
+            Volatile.Write(ref _handledExpiryCount, currentCount);
             return true;
         }
     }
@@ -64,5 +64,5 @@ internal sealed class LeaseMonitor(LeasePage page, long expiryCount)
     }
 
     /// <summary>Returns how many milliseconds to sleep so that the thread wakes at most 1 ms after the lease expires.</summary>
-    private int GetSleepMilliseconds() => (int)Math.Clamp((page.Read() - LeasePage.Now) / NanosecondsPerMillisecond, 1, SleepMillisecondsMax);
+    private int GetSleepMilliseconds() => (int)Math.Clamp((page.ReadDeadline() - LeasePage.MonotonicNowNs) / NanosecondsPerMillisecond, 1, SleepMillisecondsMax);
 }

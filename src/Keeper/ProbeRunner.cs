@@ -9,16 +9,16 @@ namespace Membership.Keeper;
 internal sealed class ProbeRunner(ChildProcesses children)
 {
     /// <summary>The maximum number of concurrent probes. Further probes are not run and their result is reported as unknown.</summary>
-    private const int RunsMax = 256;
+    private const int ConcurrentProbesMax = 256;
 
     private const string NullDevice = "/dev/null";
 
     /// <summary>A shell wrapper for the probe. If the program is on a hung file system, only the child process blocks, not the keeper.</summary>
     private static readonly string[] ShellWrapper = ["/bin/sh", "-c", "exec \"$@\"", "probe"];
 
-    private static readonly string[] Variables = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"];
+    private static readonly string[] ProbeEnvironment = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"];
 
-    private readonly Dictionary<string, Task<bool?>> _running = [];
+    private readonly Dictionary<string, Task<bool?>> _runningProbes = [];
     private int _activeCount;   // The number of running probes, excluding those that timed out.
 
     /// <summary>Runs a probe and sends its result when it exits or times out.</summary>
@@ -29,17 +29,17 @@ internal sealed class ProbeRunner(ChildProcesses children)
     private Task<bool?> Run(IReadOnlyList<string> command, TimeSpan timeout)
     {
         var name = string.Join('\0', command);
-        lock (_running)
+        lock (_runningProbes)
         {
             // Never run the same command twice at once, even if the first run timed out and cannot be killed.
-            if (_running.TryGetValue(name, out var earlier)) return earlier;
-            if (Volatile.Read(ref _activeCount) >= RunsMax) return Task.FromResult<bool?>(null);
+            if (_runningProbes.TryGetValue(name, out var earlier)) return earlier;
+            if (Volatile.Read(ref _activeCount) >= ConcurrentProbesMax) return Task.FromResult<bool?>(null);
             try
             {
-                var (process, exited) = children.Start(new SpawnRequest([.. ShellWrapper, .. command], "/", Variables, NullDevice));
+                var (process, exited) = children.Start(new SpawnRequest([.. ShellWrapper, .. command], "/", ProbeEnvironment, NullDevice));
                 Interlocked.Increment(ref _activeCount);
                 var outcome = WaitForResultAsync(process, exited, timeout);
-                _running.Add(name, outcome);
+                _runningProbes.Add(name, outcome);
                 RemoveOnExitAsync(name, exited).LogOnFailure("waiting for a probe to exit");
                 return outcome;
             }
@@ -70,6 +70,6 @@ internal sealed class ProbeRunner(ChildProcesses children)
     private async Task RemoveOnExitAsync(string name, Task exited)
     {
         await exited.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);   // Yield, so that the caller has added the entry before it is removed.
-        lock (_running) _running.Remove(name);
+        lock (_runningProbes) _runningProbes.Remove(name);
     }
 }

@@ -3,10 +3,10 @@ using Membership.Keeper.Watchdog;
 
 try
 {
-    var options = CommandLine.Parse(args);
+    var options = KeeperCommandLine.Parse(args);
     if (options.ShowHelp)
     {
-        Console.Out.Write(CommandLine.Help);
+        Console.Out.Write(KeeperCommandLine.Help);
         return ExitCode.Ok;
     }
 
@@ -18,7 +18,7 @@ try
 
     return await KeeperProcess.RunAsync(options, new KernelWatchdogProvider());
 }
-catch (StartException startError)
+catch (KeeperStartException startError)
 {
     Console.Error.WriteLine(startError.Message);
     return startError.ExitCode;
@@ -27,5 +27,5 @@ catch (Exception exception)
 {
     // Last resort for unhandled exceptions: print the exception so that it can be reported, then exit.
     Console.Error.WriteLine($"membership-keeper: stopped by an internal error; please report it:\n{exception}");
-    return ExitCode.Internal;
+    return ExitCode.InternalError;
 }

@@ -10,16 +10,16 @@ internal sealed partial class ResourceSupervisor
     private static readonly TimeSpan FirstCheckInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A degraded state is reported to the daemon only if it lasts at least this long.</summary>
-    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProblemReportDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The minimum interval between reports of the same kind of problem. The reason text may change each time, because it can contain times and counters.</summary>
-    private static readonly TimeSpan ReportIntervalMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ProblemReportIntervalMin = TimeSpan.FromSeconds(10);
 
-    private readonly TaskCompletionSource _stuck = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _reportedAt;
+    private readonly TaskCompletionSource _firstStopFailure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _problemReportedAt;
 
     /// <summary>Completes when a stop has failed for the first time. The stop is retried after that.</summary>
-    public Task Stuck => _stuck.Task;
+    public Task FirstStopFailure => _firstStopFailure.Task;
 
     /// <summary>The kind and description of the resource's current problem, or null if it has none.</summary>
     public (HeldResourceProblem Kind, string Reason)? Problem { get; private set; }
@@ -27,9 +27,9 @@ internal sealed partial class ResourceSupervisor
     /// <summary>Repeats the health check after a start until it succeeds. Returns null on success, otherwise the reason for the failure.</summary>
     private async Task<string?> WaitUntilHealthyAsync(CancellationToken cancellationToken)
     {
-        if (_resource.CheckInterval is not { } interval) return null;
+        if (_resource.HealthCheckInterval is not { } interval) return null;
         var started = TimeProvider.System.GetTimestamp();
-        while (await _resource.CheckAsync(cancellationToken) is { Health: not Health.Healthy } result)
+        while (await _resource.CheckHealthAsync(cancellationToken) is { Health: not Health.Healthy } result)
         {
             if (result.Health == Health.Exited) return result.Message;
             if (TimeProvider.System.GetElapsedTime(started) > _resource.StartTimeout) return $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}";
@@ -45,7 +45,7 @@ internal sealed partial class ResourceSupervisor
         var began = TimeProvider.System.GetTimestamp();
         for (var attempts = 1; ; attempts++)
         {
-            var result = await _resource.CheckAsync(cancellationToken);
+            var result = await _resource.CheckHealthAsync(cancellationToken);
             var elapsed = TimeProvider.System.GetElapsedTime(began);
             if (result.Health == Health.Healthy)
             {
@@ -60,16 +60,16 @@ internal sealed partial class ResourceSupervisor
                 _ => true,
             };
             if (isConclusive) return result.Message;
-            if (elapsed >= ReportDelay) ReportProblem(result.Health == Health.NoResponse ? HeldResourceProblem.Unknown : HeldResourceProblem.Starting, result.Message);
+            if (elapsed >= ProblemReportDelay) ReportProblem(result.Health == Health.NoResponse ? HeldResourceProblem.Unknown : HeldResourceProblem.Starting, result.Message);
             await Task.Delay(NoResponsePolicy.RetryInterval, cancellationToken);
         }
     }
 
     private void ReportProblem(HeldResourceProblem kind, string reason)
     {
-        if (Problem is { } known && known.Kind == kind && (known.Reason == reason || TimeProvider.System.GetElapsedTime(_reportedAt) < ReportIntervalMin)) return;
-        (Problem, _reportedAt) = ((kind, reason), TimeProvider.System.GetTimestamp());
-        _changed(this);
-        if (kind is HeldResourceProblem.Stuck) _stuck.TrySetResult();
+        if (Problem is { } known && known.Kind == kind && (known.Reason == reason || TimeProvider.System.GetElapsedTime(_problemReportedAt) < ProblemReportIntervalMin)) return;
+        (Problem, _problemReportedAt) = ((kind, reason), TimeProvider.System.GetTimestamp());
+        _onStateChanged(this);
+        if (kind is HeldResourceProblem.Stuck) _firstStopFailure.TrySetResult();
     }
 }

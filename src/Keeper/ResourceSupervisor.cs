@@ -17,18 +17,18 @@ internal sealed partial class ResourceSupervisor
     private static readonly TimeSpan LeftoverStopTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.</summary>
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StuckReportDelay = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan StopRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PrerequisiteCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly IResource _resource;
-    private readonly Action<ResourceSupervisor> _changed;
+    private readonly Action<ResourceSupervisor> _onStateChanged;
     private readonly TaskCompletionSource<StopCause> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="leaseExpiryCount">The number of lease expiries that the keeper had handled when the resource was started.</param>
     /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
-    public ResourceSupervisor(HoldRecord record, long leaseExpiryCount, IResource resource, Action<ResourceSupervisor> changed) => (Record, LeaseExpiryCount, _resource, _changed) = (record, leaseExpiryCount, resource, changed);
+    public ResourceSupervisor(HoldRecord record, long leaseExpiryCount, IResource resource, Action<ResourceSupervisor> changed) => (Record, LeaseExpiryCount, _resource, _onStateChanged) = (record, leaseExpiryCount, resource, changed);
 
     /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
     public long LeaseExpiryCount { get; }
@@ -37,10 +37,10 @@ internal sealed partial class ResourceSupervisor
     public HoldRecord Record { get; private set; }
 
     /// <summary>A description of the resource's current state for the operator.</summary>
-    public string Reason { get; private set; } = "is starting";
+    public string StateDescription { get; private set; } = "is starting";
 
     /// <summary>Whether the resource was stopped because the lease expired.</summary>
-    public bool LeaseEnded { get; private set; }
+    public bool WasStoppedByLeaseExpiry { get; private set; }
 
     /// <summary>Whether the node meets the resource's prerequisites, as far as that can be checked without starting it. May block on disk I/O.</summary>
     public bool HasPrerequisites => _resource.HasPrerequisites;
@@ -52,7 +52,7 @@ internal sealed partial class ResourceSupervisor
     public ScanWarning? ConflictWarning => _resource.AddressConflict is { } conflict ? new ScanWarning(Record.Name, "claimed", conflict, "") : null;
 
     /// <summary>Whether any part of the resource may still be active on this node.</summary>
-    public bool IsHeld => Record.State is not (HeldState.Stopped or HeldState.Failed);
+    public bool MayBeActive => Record.State is not (HeldState.Stopped or HeldState.Failed);
 
     /// <summary>Completes when the resource has stopped completely.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
@@ -62,7 +62,7 @@ internal sealed partial class ResourceSupervisor
     /// <summary>Requests a stop. If several stops are requested, the first reason is kept.</summary>
     /// <param name="reason">The explanation shown to the operator.</param>
     /// <param name="timeoutMs">The stop timeout in milliseconds, or null to use the one from the start command.</param>
-    public void Stop(string reason, long? timeoutMs = null) =>
+    public void RequestStop(string reason, long? timeoutMs = null) =>
         _stopRequested.TrySetResult(new StopCause(reason, Failed: false, LeaseEnded: false, timeoutMs is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, HeldResources.StopTimeoutMsMax)) : StopTimeout));
 
     /// <summary>Forces the resource to stop immediately, in any state, because the lease has expired.</summary>
@@ -73,18 +73,18 @@ internal sealed partial class ResourceSupervisor
     }
 
     /// <summary>Announces the resource's address on the network again, unless a stop has been requested.</summary>
-    public void Announce()
+    public void AnnounceAddress()
     {
-        if (!_stopRequested.Task.IsCompleted) _resource.Announce();
+        if (!_stopRequested.Task.IsCompleted) _resource.AnnounceAddress();
     }
 
     /// <summary>Starts supervising the resource in the background and returns immediately.</summary>
     /// <param name="predecessors">Completes when all earlier holds of the same resource have stopped.</param>
     /// <param name="isAdopted">True if a previous keeper process started the resource.</param>
-    public void Begin(Task predecessors, bool isAdopted)
+    public void StartSupervising(Task predecessors, bool isAdopted)
     {
         Completion = Task.Run(() => SuperviseAsync(predecessors, isAdopted));
-        Completion.StopOnFailure($"supervising {Record.Name}");   // Fatal: nothing else would stop the resource or report its stop.
+        Completion.StopProcessOnFailure($"supervising {Record.Name}");   // Fatal: nothing else would stop the resource or report its stop.
     }
 
     private async Task SuperviseAsync(Task predecessors, bool isAdopted)
@@ -93,7 +93,7 @@ internal sealed partial class ResourceSupervisor
         var cause = _stopRequested.Task.IsCompleted && !isAdopted ? await _stopRequested.Task : await RunAsync(isAdopted);
         SetState(HeldState.Stopping, cause.Reason);
         await StopAsync(cause);
-        LeaseEnded = cause.LeaseEnded;
+        WasStoppedByLeaseExpiry = cause.LeaseEnded;
         LackedPrerequisites = cause is { Failed: true, LeaseEnded: false } && await IsPrerequisiteMissingAsync();
         SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason);
         if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync();
@@ -116,14 +116,14 @@ internal sealed partial class ResourceSupervisor
             try
             {
                 var stopping = _resource.StopAsync(cause.Timeout);
-                if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ReportDelay)) != stopping && Problem is null) ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
-                if (await Task.WhenAny(stopping, Task.Delay(cause.Timeout + StuckAfter)) != stopping) ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
+                if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay)) != stopping && Problem is null) ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
+                if (await Task.WhenAny(stopping, Task.Delay(cause.Timeout + StuckReportDelay)) != stopping) ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
                 await stopping;
                 return;
             }
             catch (Exception e)
             {
-                Reason = $"{cause.Reason}; the stop failed and is being retried: {e.Message}";
+                StateDescription = $"{cause.Reason}; the stop failed and is being retried: {e.Message}";
                 ReportProblem(HeldResourceProblem.Stuck, cause.Failed ? $"{e.Message}; {cause.Reason}" : e.Message);
                 await Task.Delay(StopRetryInterval);
             }
@@ -151,7 +151,7 @@ internal sealed partial class ResourceSupervisor
             if (isAdopted) _resource.Adopt(Record.Trace);
             else await _resource.StartAsync(cancellationToken);
             Record = Record with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };
-            if (Record.State is HeldState.Starting && _resource.CheckInterval is not null)
+            if (Record.State is HeldState.Starting && _resource.HealthCheckInterval is not null)
             {
                 SetState(HeldState.Starting, "was started; waiting for its first successful health check");
                 if (await WaitUntilHealthyAsync(cancellationToken) is { } startFailure) return startFailure;
@@ -160,7 +160,7 @@ internal sealed partial class ResourceSupervisor
             SetState(HeldState.Running, "is running");
             while (true)
             {
-                await _resource.WaitForNextCheckAsync(_resource.CheckInterval ?? Timeout.InfiniteTimeSpan, cancellationToken);
+                await _resource.WaitForNextCheckAsync(_resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, cancellationToken);
                 if (await CheckUntilConclusiveAsync(cancellationToken) is { } checkFailure) return checkFailure;
             }
         }
@@ -181,7 +181,7 @@ internal sealed partial class ResourceSupervisor
 
     private void SetState(HeldState state, string reason)
     {
-        (Record, Reason, Problem) = (Record with { State = state }, reason, null);
-        _changed(this);
+        (Record, StateDescription, Problem) = (Record with { State = state }, reason, null);
+        _onStateChanged(this);
     }
 }

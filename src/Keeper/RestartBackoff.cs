@@ -7,7 +7,7 @@ namespace Membership.Keeper;
 internal sealed class RestartBackoff(TimeProvider time)
 {
     /// <summary>Failures further apart than this are treated as unrelated, which resets the delay.</summary>
-    private static readonly TimeSpan RelatedWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan BackoffResetInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(2);
 
@@ -30,5 +30,5 @@ internal sealed class RestartBackoff(TimeProvider time)
     public TimeSpan GetDelay(string name) => GetRecentDelay(name) ?? TimeSpan.Zero;
 
     private TimeSpan? GetRecentDelay(string name) =>
-        _failures.TryGetValue(name, out var last) && time.GetElapsedTime(last.At) < RelatedWithin ? last.Pause : null;
+        _failures.TryGetValue(name, out var last) && time.GetElapsedTime(last.At) < BackoffResetInterval ? last.Pause : null;
 }

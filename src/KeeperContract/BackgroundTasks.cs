@@ -1,10 +1,10 @@
 namespace Membership.KeeperContract;
 
 /// <summary>An exception thrown by a background task that is not awaited.</summary>
-/// <param name="Work">What the task was doing, as a noun phrase for the log.</param>
+/// <param name="TaskDescription">What the task was doing, as a noun phrase for the log.</param>
 /// <param name="Exception">The exception that the task threw.</param>
 /// <param name="IsFatal">Whether the process must stop because it cannot work correctly without the task.</param>
-public sealed record BackgroundFailure(string Work, Exception Exception, bool IsFatal);
+public sealed record BackgroundFailure(string TaskDescription, Exception Exception, bool IsFatal);
 
 /// <summary>Reports failures of background tasks that are never awaited, or awaited only much later, to the hosting process.</summary>
 /// <remarks>Process-wide and thread-safe. Cancellation does not count as a failure.</remarks>
@@ -16,7 +16,7 @@ public static class BackgroundTasks
     /// <param name="report">
     /// The callback, which must not throw or block. As a last resort it also receives unobserved exceptions of garbage-collected tasks.
     /// </param>
-    public static IDisposable Watch(Action<BackgroundFailure> report) => new Subscription(report);
+    public static IDisposable SubscribeToFailures(Action<BackgroundFailure> report) => new Subscription(report);
 
     /// <summary>Reports a failure of the task as soon as it happens. The process keeps running.</summary>
     public static void LogOnFailure(this Task task, string work) => Observe(task, work, isFatal: false);
@@ -24,7 +24,7 @@ public static class BackgroundTasks
     /// <summary>
     /// Reports a failure of the task as fatal as soon as it happens, because restarting is safer than running partly broken.
     /// </summary>
-    public static void StopOnFailure(this Task task, string work) => Observe(task, work, isFatal: true);
+    public static void StopProcessOnFailure(this Task task, string work) => Observe(task, work, isFatal: true);
 
     private static void Observe(Task task, string work, bool isFatal)
     {

@@ -70,7 +70,7 @@ public abstract record KeeperCommand
     /// <param name="Node">The name of the target node, used in the log.</param>
     /// <param name="Action">The fencing action to perform.</param>
     /// <param name="Levels">The alternative fencing levels, most preferred first. All devices of a level act together: a node with two power supplies is off only when both are.</param>
-    /// <param name="Until">The deadline on the <see cref="LeasePage.Now"/> clock. It prevents a keeper that was frozen from fencing a node that has since rejoined.</param>
+    /// <param name="Until">The deadline on the <see cref="LeasePage.MonotonicNowNs"/> clock. It prevents a keeper that was frozen from fencing a node that has since rejoined.</param>
     /// <param name="Breaks">The lease expiry count (<see cref="LeasePage.ExpiryCount"/>) when the command was issued. Under a later lease, the keeper does nothing. Null for an operator's request, which needs no lease.</param>
     /// <param name="Hurries">Whether a status query is urgent because something is waiting for the node. If so, slow levels are ignored once one level reports "on". Otherwise all levels are awaited, so that an unresponsive device is found before it is needed.</param>
     public sealed record Fence(ulong Number, string Node, PowerAction Action, IReadOnlyList<IReadOnlyList<FenceDeviceSpec>> Levels, long Until, long? Breaks = null, bool Hurries = false) : KeeperCommand;

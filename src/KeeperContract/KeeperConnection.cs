@@ -63,12 +63,12 @@ public sealed class KeeperConnection : IAsyncDisposable
     /// <summary>Sanitizes an event's reason texts. They quote program output, which an older keeper passes on unfiltered.</summary>
     private static KeeperEvent Sanitize(KeeperEvent keeperEvent) => keeperEvent switch
     {
-        KeeperEvent.Stopped stopped => stopped with { Reason = OneLine.Sanitize(stopped.Reason) },
-        KeeperEvent.Troubled troubled => troubled with { Reason = OneLine.Sanitize(troubled.Reason) },
-        KeeperEvent.FenceResult powered => powered with { Reason = OneLine.Sanitize(powered.Reason), Silent = powered.Silent is { } silent ? OneLine.Sanitize(silent) : null },
-        KeeperEvent.WatchdogStatus guarded => guarded with { Reason = OneLine.Sanitize(guarded.Reason) },
-        KeeperEvent.Rejected rejected => rejected with { Reason = OneLine.Sanitize(rejected.Reason) },
-        KeeperEvent.Inventory holding => holding with { Resources = [.. holding.Resources.Select(static held => held with { Reason = OneLine.Sanitize(held.Reason) })] },
+        KeeperEvent.Stopped stopped => stopped with { Reason = SingleLineText.Sanitize(stopped.Reason) },
+        KeeperEvent.Troubled troubled => troubled with { Reason = SingleLineText.Sanitize(troubled.Reason) },
+        KeeperEvent.FenceResult powered => powered with { Reason = SingleLineText.Sanitize(powered.Reason), Silent = powered.Silent is { } silent ? SingleLineText.Sanitize(silent) : null },
+        KeeperEvent.WatchdogStatus guarded => guarded with { Reason = SingleLineText.Sanitize(guarded.Reason) },
+        KeeperEvent.Rejected rejected => rejected with { Reason = SingleLineText.Sanitize(rejected.Reason) },
+        KeeperEvent.Inventory holding => holding with { Resources = [.. holding.Resources.Select(static held => held with { Reason = SingleLineText.Sanitize(held.Reason) })] },
         _ => keeperEvent,
     };
 

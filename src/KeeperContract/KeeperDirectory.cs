@@ -7,7 +7,7 @@ public static class KeeperDirectory
     public const string SocketName = "keeper.sock";
 
     /// <summary>The name of the memory-mapped lease file.</summary>
-    public const string LeaseName = "lease";
+    public const string LeaseFileName = "lease";
 
     /// <summary>The maximum line length in either direction, excluding the line feed. A longer line closes the connection.</summary>
     public const int LineBytesMax = 1 << 20;
@@ -19,8 +19,8 @@ public static class KeeperDirectory
     public static string GetSocketPath(string directory) => Path.Combine(directory, SocketName);
 
     /// <summary>Returns the path of the socket for <c>mbr lock run</c> commands. It is outside the directory, which ordinary users cannot access.</summary>
-    public static string GetCommandSocketPath(string directory) => directory + ".commands";
+    public static string GetLockCommandSocketPath(string directory) => directory + ".commands";
 
     /// <summary>Returns the path of the memory-mapped lease file.</summary>
-    public static string GetLeasePath(string directory) => Path.Combine(directory, LeaseName);
+    public static string GetLeasePath(string directory) => Path.Combine(directory, LeaseFileName);
 }

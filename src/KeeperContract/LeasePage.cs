@@ -18,10 +18,10 @@ public sealed unsafe class LeasePage : IDisposable
     public const int PageBytes = 4096;
 
     /// <summary>The deadline of a lease that never expires. Used when an operator wants resources to keep running while no daemon is present.</summary>
-    public const long Unlimited = long.MaxValue;
+    public const long UnlimitedDeadline = long.MaxValue;
 
     private const int ExpiryCountOffset = 8;
-    private const int BootOffset = 16;
+    private const int BootIdOffset = 16;
     private const int PreviousDeadlineOffset = 32;
     private const int UnverifiedFlagOffset = 40;
     private const int UsedBytes = 48;
@@ -39,7 +39,7 @@ public sealed unsafe class LeasePage : IDisposable
     }
 
     /// <summary>The current time on the lease clock: CLOCK_MONOTONIC in nanoseconds.</summary>
-    public static long Now => Stopwatch.GetTimestamp();   // On Linux, Stopwatch uses exactly that clock and unit.
+    public static long MonotonicNowNs => Stopwatch.GetTimestamp();   // On Linux, Stopwatch uses exactly that clock and unit.
 
     /// <summary>Opens the lease page, or creates one with an expired lease. A lease from an earlier boot is reset to expired.</summary>
     /// <exception cref="IOException">The file cannot be created or mapped.</exception>
@@ -47,7 +47,7 @@ public sealed unsafe class LeasePage : IDisposable
     {
         var page = Map(path, FileMode.OpenOrCreate);
         var boot = Guid.Parse(File.ReadAllText(BootIdFile)).ToByteArray();
-        var storedBootId = new Span<byte>(page._page + BootOffset, boot.Length);
+        var storedBootId = new Span<byte>(page._page + BootIdOffset, boot.Length);
         if (storedBootId.SequenceEqual(boot)) return page;
         Volatile.Write(ref *(long*)page._page, 0);
         boot.CopyTo(storedBootId);
@@ -58,11 +58,11 @@ public sealed unsafe class LeasePage : IDisposable
     /// <exception cref="IOException">The file does not exist or cannot be mapped.</exception>
     public static LeasePage Open(string path) => Map(path, FileMode.Open);
 
-    /// <summary>The number of times <see cref="Write"/> renewed a lease that had already expired. A reader that sees the count change knows that it missed an expiry.</summary>
+    /// <summary>The number of times <see cref="WriteDeadline"/> renewed a lease that had already expired. A reader that sees the count change knows that it missed an expiry.</summary>
     public long ExpiryCount => Volatile.Read(ref *(long*)(_page + ExpiryCountOffset));
 
-    /// <summary>Returns the lease deadline on the <see cref="Now"/> clock.</summary>
-    public long Read()
+    /// <summary>Returns the lease deadline on the <see cref="MonotonicNowNs"/> clock.</summary>
+    public long ReadDeadline()
     {
         // Read the deadline before the flag. While the flag is set the new deadline is unverified, and once it is clear any expiry has been counted.
         var deadline = Volatile.Read(ref *(long*)_page);
@@ -70,16 +70,16 @@ public sealed unsafe class LeasePage : IDisposable
     }
 
     /// <summary>Sets the lease deadline. Makes no system call, and must always be called from the same thread.</summary>
-    public void Write(long deadline)
+    public void WriteDeadline(long deadline)
     {
-        var previousDeadline = Read();
-        var hadExpired = Now >= previousDeadline;
-        if (hadExpired) CountExpiry();
+        var previousDeadline = ReadDeadline();
+        var hadExpired = MonotonicNowNs >= previousDeadline;
+        if (hadExpired) IncrementExpiryCount();
         Volatile.Write(ref *(long*)(_page + PreviousDeadlineOffset), previousDeadline);
         Volatile.Write(ref *(long*)(_page + UnverifiedFlagOffset), 1);
         Volatile.Write(ref *(long*)_page, deadline);
         // The thread may have been frozen just before the store. The previous deadline applies until this check has run.
-        if (!hadExpired && Now >= previousDeadline) CountExpiry();
+        if (!hadExpired && MonotonicNowNs >= previousDeadline) IncrementExpiryCount();
         Volatile.Write(ref *(long*)(_page + UnverifiedFlagOffset), 0);
     }
 
@@ -91,7 +91,7 @@ public sealed unsafe class LeasePage : IDisposable
         _file.Dispose();
     }
 
-    private void CountExpiry() => Volatile.Write(ref *(long*)(_page + ExpiryCountOffset), ExpiryCount + 1);
+    private void IncrementExpiryCount() => Volatile.Write(ref *(long*)(_page + ExpiryCountOffset), ExpiryCount + 1);
 
     private static LeasePage Map(string path, FileMode mode)
     {

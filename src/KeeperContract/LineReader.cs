@@ -18,7 +18,7 @@ public sealed class LineReader(Stream stream)
         while (true)
         {
             var found = _buffer.AsSpan(_start + searched, _end - _start - searched).IndexOf((byte)'\n');
-            if (searched + found > KeeperDirectory.LineBytesMax) throw TooLong();
+            if (searched + found > KeeperDirectory.LineBytesMax) throw LineTooLongError();
             if (found >= 0)
             {
                 var line = _buffer.AsMemory(_start, searched + found);
@@ -27,7 +27,7 @@ public sealed class LineReader(Stream stream)
             }
 
             searched = _end - _start;
-            if (searched > KeeperDirectory.LineBytesMax) throw TooLong();
+            if (searched > KeeperDirectory.LineBytesMax) throw LineTooLongError();
             EnsureBufferSpace();
             var read = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken);
             if (read == 0) return null;
@@ -35,7 +35,7 @@ public sealed class LineReader(Stream stream)
         }
     }
 
-    private static InvalidDataException TooLong() => new($"a line is longer than {KeeperDirectory.LineBytesMax} bytes");
+    private static InvalidDataException LineTooLongError() => new($"a line is longer than {KeeperDirectory.LineBytesMax} bytes");
 
     private void EnsureBufferSpace()
     {

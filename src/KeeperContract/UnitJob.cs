@@ -22,9 +22,9 @@ public enum UnitJob
 }
 
 /// <summary>Queries systemd for why this process received SIGTERM, because a stop and a restart look the same to the process.</summary>
-public static class UnitJobs
+public static class UnitJobQuery
 {
-    private const string Systemctl = "/usr/bin/systemctl";
+    private const string SystemctlPath = "/usr/bin/systemctl";
 
     /// <summary>How long to retry a failed query. systemd is briefly unresponsive while it re-executes itself during an upgrade.</summary>
     private static readonly TimeSpan RetryDuration = TimeSpan.FromSeconds(2);
@@ -34,13 +34,13 @@ public static class UnitJobs
     public static TimeSpan CommandTimeout { get; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Whether this process runs in a unit and <c>systemctl</c> is installed. If so, a query without a response should be retried.</summary>
-    public static bool CanQuery => FindOwnUnit() is not null && File.Exists(Systemctl);
+    public static bool CanQuery => FindOwnUnit() is not null && File.Exists(SystemctlPath);
 
     /// <summary>Returns the current job of this process's unit. A failed command is retried for two seconds, and a slow one is awaited.</summary>
     /// <param name="run">Runs a command and returns its output, or null if it fails or exceeds <see cref="CommandTimeout"/>.</param>
     public static async Task<UnitJob> QueryAsync(Func<IReadOnlyList<string>, Task<string?>> run)
     {
-        if (FindOwnUnit() is not { } unit || !File.Exists(Systemctl)) return UnitJob.NoUnit;
+        if (FindOwnUnit() is not { } unit || !File.Exists(SystemctlPath)) return UnitJob.NoUnit;
         var systemctl = GetSystemctlCommand();
         for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(RetryInterval))
         {
@@ -59,9 +59,9 @@ public static class UnitJobs
     /// <summary>Queries one property of this process's unit, without retrying. Returns null if there is no unit or systemd does not respond.</summary>
     /// <param name="run">Runs a command and returns its output, as for <see cref="QueryAsync"/>.</param>
     public static async Task<string?> QueryPropertyAsync(string name, Func<IReadOnlyList<string>, Task<string?>> run) =>
-        FindOwnUnit() is { } unit && File.Exists(Systemctl) && await run([.. GetSystemctlCommand(), "show", $"--property={name}", "--", unit]) is { } output ? GetProperty(output, name) : null;
+        FindOwnUnit() is { } unit && File.Exists(SystemctlPath) && await run([.. GetSystemctlCommand(), "show", $"--property={name}", "--", unit]) is { } output ? GetProperty(output, name) : null;
 
-    private static string[] GetSystemctlCommand() => Environment.GetEnvironmentVariable("MANAGERPID") is null ? [Systemctl] : [Systemctl, "--user"];
+    private static string[] GetSystemctlCommand() => Environment.GetEnvironmentVariable("MANAGERPID") is null ? [SystemctlPath] : [SystemctlPath, "--user"];
 
     private static string? FindOwnUnit() => FindUnit(File.ReadLines("/proc/self/cgroup"));
 

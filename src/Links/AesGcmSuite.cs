@@ -19,28 +19,28 @@ public sealed class AesGcmSuite : ICipherSuite
     internal AesGcmSuite(LibCrypto? libCrypto, bool hasAesInstructions)
     {
         _libCrypto = libCrypto;
-        Preferred = hasAesInstructions ? SealAlgorithm.AesGcm : SealAlgorithm.ChaCha20Poly1305;
-        SelfTest(SealAlgorithm.AesGcm);
-        SelfTest(SealAlgorithm.ChaCha20Poly1305);
+        PreferredAlgorithm = hasAesInstructions ? AeadAlgorithm.AesGcm : AeadAlgorithm.ChaCha20Poly1305;
+        SelfTest(AeadAlgorithm.AesGcm);
+        SelfTest(AeadAlgorithm.ChaCha20Poly1305);
     }
 
     /// <summary>True if this process calls libcrypto directly instead of using the .NET ciphers.</summary>
     public bool UsesLibCrypto => _libCrypto is not null;
 
-    public SealAlgorithm Preferred { get; }
+    public AeadAlgorithm PreferredAlgorithm { get; }
 
     private static bool HasAesInstructions =>
         System.Runtime.Intrinsics.X86.Aes.IsSupported || System.Runtime.Intrinsics.Arm.Aes.IsSupported;
 
-    public ICipher Create(ReadOnlySpan<byte> key) => Create(key, SealAlgorithm.AesGcm);
+    public ICipher Create(ReadOnlySpan<byte> key) => Create(key, AeadAlgorithm.AesGcm);
 
-    public ICipher Create(ReadOnlySpan<byte> key, SealAlgorithm algorithm)
+    public ICipher Create(ReadOnlySpan<byte> key, AeadAlgorithm algorithm)
     {
         if (key.Length != KeyRing.KeyBytes) throw new ArgumentException($"a key must be {KeyRing.KeyBytes} bytes long, not {key.Length}", nameof(key));
         return _libCrypto is null ? new FrameworkCipher(key, algorithm) : new LibCryptoCipher(_libCrypto, key, algorithm);
     }
 
-    private void SelfTest(SealAlgorithm algorithm)
+    private void SelfTest(AeadAlgorithm algorithm)
     {
         Span<byte> key = stackalloc byte[KeyRing.KeyBytes];
         Span<byte> nonce = stackalloc byte[12];
@@ -62,19 +62,19 @@ public sealed class AesGcmSuite : ICipherSuite
 internal sealed class LibCryptoCipher : ICipher
 {
     private readonly LibCrypto _library;
-    private readonly SealAlgorithm _algorithm;
+    private readonly AeadAlgorithm _algorithm;
     private readonly byte[] _key = GC.AllocateArray<byte>(KeyRing.KeyBytes, pinned: true);
     private nint _encryptContext;
     private nint _decryptContext;
 
-    public LibCryptoCipher(LibCrypto library, ReadOnlySpan<byte> key, SealAlgorithm algorithm)
+    public LibCryptoCipher(LibCrypto library, ReadOnlySpan<byte> key, AeadAlgorithm algorithm)
     {
         _library = library;
         _algorithm = algorithm;
         key.CopyTo(_key);
     }
 
-    ~LibCryptoCipher() => Release();
+    ~LibCryptoCipher() => FreeContexts();
 
     /// <summary>Exposes the key buffer so that a test can check that it is zeroed.</summary>
     internal ReadOnlySpan<byte> KeyMemory => _key;
@@ -98,15 +98,15 @@ internal sealed class LibCryptoCipher : ICipher
 
     public void Dispose()
     {
-        Release();
+        FreeContexts();
         GC.SuppressFinalize(this);
     }
 
-    private void Release()
+    private void FreeContexts()
     {
         CryptographicOperations.ZeroMemory(_key);
-        if (_encryptContext != 0) _library.Free(_encryptContext);
-        if (_decryptContext != 0) _library.Free(_decryptContext);
+        if (_encryptContext != 0) _library.FreeContext(_encryptContext);
+        if (_decryptContext != 0) _library.FreeContext(_decryptContext);
         _encryptContext = _decryptContext = 0;
     }
 }
@@ -117,9 +117,9 @@ internal sealed class FrameworkCipher : ICipher
 {
     private readonly AesGcm? _aes;
     private readonly ChaCha20Poly1305? _chaCha;
-    public FrameworkCipher(ReadOnlySpan<byte> key, SealAlgorithm algorithm)
+    public FrameworkCipher(ReadOnlySpan<byte> key, AeadAlgorithm algorithm)
     {
-        if (algorithm == SealAlgorithm.AesGcm) _aes = new AesGcm(key, ICipher.TagBytes);
+        if (algorithm == AeadAlgorithm.AesGcm) _aes = new AesGcm(key, ICipher.TagBytes);
         else _chaCha = new ChaCha20Poly1305(key);
     }
 

@@ -4,7 +4,7 @@ using System.Text;
 namespace Membership.Links;
 
 /// <summary>The type of an encrypted datagram body, stored in its first byte.</summary>
-internal enum BodyKind : byte
+internal enum DatagramBodyKind : byte
 {
     /// <summary>A connectivity report that needs no reply.</summary>
     Heartbeat = 1,
@@ -53,11 +53,11 @@ internal enum BodyKind : byte
 }
 
 /// <summary>The node, incarnation and link to which a body is addressed. The receiver checks it after decryption.</summary>
-internal readonly record struct BodyTarget(NodeId Node, ulong ShortIncarnation, LinkId Link)
+internal readonly record struct DatagramDestination(NodeId Node, ulong ShortIncarnation, LinkId Link)
 {
     public const int Bytes = 11;
 
-    public static BodyTarget Read(ReadOnlySpan<byte> body) => new(
+    public static DatagramDestination Read(ReadOnlySpan<byte> body) => new(
         new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(body)),
         BinaryPrimitives.ReadUInt64LittleEndian(body[2..]),
         new LinkId(body[10]));
@@ -73,47 +73,47 @@ internal readonly record struct BodyTarget(NodeId Node, ulong ShortIncarnation, 
 /// <summary>The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.</summary>
 /// <param name="Sequence">The report's sequence number for this target and link. Gaps indicate packet loss.</param>
 /// <param name="IsNeighbour">True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer non-neighbour interval applies.</param>
-/// <param name="HeardLinks">One bit for each link on which the sender receives from the target.</param>
-/// <param name="Row">The nodes with which the sender has two-way contact, including itself.</param>
+/// <param name="ReceivingLinksMask">One bit for each link on which the sender receives from the target.</param>
+/// <param name="ReachableNodes">The nodes with which the sender has two-way contact, including itself.</param>
 /// <param name="Timestamp">The sender's clock in microseconds, modulo 2^32.</param>
-/// <param name="Echo">The latest timestamp received from the target on this link, or 0 if there is none.</param>
-/// <param name="HeldMicroseconds">The time since the echoed timestamp arrived.</param>
-internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbour, byte HeardLinks, NodeSet Row, uint Timestamp, uint Echo, uint HeldMicroseconds)
+/// <param name="EchoedTimestamp">The latest timestamp received from the target on this link, or 0 if there is none.</param>
+/// <param name="EchoDelayMicroseconds">The time since the echoed timestamp arrived.</param>
+internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbour, byte ReceivingLinksMask, NodeSet ReachableNodes, uint Timestamp, uint EchoedTimestamp, uint EchoDelayMicroseconds)
 {
     /// <summary>The encoded size in wire version 1, where node sets are bitmasks over node table positions.</summary>
-    public const int Bytes = HeadBytes + sizeof(ulong) + ClockBytes;
+    public const int Bytes = HeaderBytes + sizeof(ulong) + TimestampFieldsBytes;
 
-    private const int HeadBytes = 6;
-    private const int ClockBytes = 12;
+    private const int HeaderBytes = 6;
+    private const int TimestampFieldsBytes = 12;
 
     /// <summary>The encoded size in wire version 2, where node sets are lists of node ids.</summary>
-    public int BytesWithIds => HeadBytes + ClockBytes + NodeList.Bytes(Row);
+    public int BytesWithIds => HeaderBytes + TimestampFieldsBytes + NodeListCodec.GetEncodedBytes(ReachableNodes);
 
     /// <summary>Reads a report whose node set is a bitmask. Both nodes must have the same node table.</summary>
     public static ConnectivityReport Read(ReadOnlySpan<byte> body) =>
-        Read(body, body[(HeadBytes + sizeof(ulong))..], new NodeSet(BinaryPrimitives.ReadUInt64LittleEndian(body[HeadBytes..])));
+        Read(body, body[(HeaderBytes + sizeof(ulong))..], new NodeSet(BinaryPrimitives.ReadUInt64LittleEndian(body[HeaderBytes..])));
 
     /// <summary>Reads a report whose node set is a list of node ids.</summary>
     public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out ConnectivityReport report)
     {
         report = default;
-        if (body.Length < HeadBytes + ClockBytes || !NodeList.TryRead(body[(HeadBytes + ClockBytes)..], nodes, out var row)) return false;
-        report = Read(body, body[HeadBytes..], row);
+        if (body.Length < HeaderBytes + TimestampFieldsBytes || !NodeListCodec.TryRead(body[(HeaderBytes + TimestampFieldsBytes)..], nodes, out var row)) return false;
+        report = Read(body, body[HeaderBytes..], row);
         return true;
     }
 
     public void Write(Span<byte> body)
     {
-        WriteHead(body);
-        BinaryPrimitives.WriteUInt64LittleEndian(body[HeadBytes..], Row.Bits);
-        WriteClock(body[(HeadBytes + sizeof(ulong))..]);
+        WriteHeader(body);
+        BinaryPrimitives.WriteUInt64LittleEndian(body[HeaderBytes..], ReachableNodes.Bits);
+        WriteTimestampFields(body[(HeaderBytes + sizeof(ulong))..]);
     }
 
     public void WriteWithIds(Span<byte> body, NodeTable nodes)
     {
-        WriteHead(body);
-        WriteClock(body[HeadBytes..]);
-        NodeList.Write(body[(HeadBytes + ClockBytes)..], Row, nodes);
+        WriteHeader(body);
+        WriteTimestampFields(body[HeaderBytes..]);
+        NodeListCodec.Write(body[(HeaderBytes + TimestampFieldsBytes)..], ReachableNodes, nodes);
     }
 
     private static ConnectivityReport Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> clock, NodeSet row) => new(
@@ -125,28 +125,28 @@ internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbo
         BinaryPrimitives.ReadUInt32LittleEndian(clock[4..]),
         BinaryPrimitives.ReadUInt32LittleEndian(clock[8..]));
 
-    private void WriteHead(Span<byte> body)
+    private void WriteHeader(Span<byte> body)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(body, Sequence);
         body[4] = IsNeighbour ? (byte)1 : (byte)0;
-        body[5] = HeardLinks;
+        body[5] = ReceivingLinksMask;
     }
 
-    private void WriteClock(Span<byte> clock)
+    private void WriteTimestampFields(Span<byte> clock)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(clock, Timestamp);
-        BinaryPrimitives.WriteUInt32LittleEndian(clock[4..], Echo);
-        BinaryPrimitives.WriteUInt32LittleEndian(clock[8..], HeldMicroseconds);
+        BinaryPrimitives.WriteUInt32LittleEndian(clock[4..], EchoedTimestamp);
+        BinaryPrimitives.WriteUInt32LittleEndian(clock[8..], EchoDelayMicroseconds);
     }
 }
 
 /// <summary>The header of a fragment: frame number, fragment index and count, frame length, and the length of every fragment except the last.</summary>
-internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Count, int FrameBytes, int FragmentBytes)
+internal readonly record struct FragmentHeader(uint FrameNumber, byte Index, byte FragmentCount, int FrameBytes, int FragmentBytes)
 {
     public const int Bytes = 12;
 
     /// <summary>The maximum number of fragments per frame.</summary>
-    public const int CountMax = 64;
+    public const int FragmentsPerFrameMax = 64;
 
     /// <summary>The byte offset of this fragment in the frame.</summary>
     public int Offset => Index * FragmentBytes;
@@ -160,17 +160,17 @@ internal readonly record struct FragmentHeader(uint Frame, byte Index, byte Coun
             body[5],
             (int)Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(body[6..]), int.MaxValue),
             BinaryPrimitives.ReadUInt16LittleEndian(body[10..]));
-        if (header.Count is 0 or > CountMax || header.Index >= header.Count) return false;
+        if (header.FragmentCount is 0 or > FragmentsPerFrameMax || header.Index >= header.FragmentCount) return false;
         if (header.FrameBytes is <= 0 or > LinkLayer.FragmentedFrameBytesMax || header.FragmentBytes == 0) return false;
-        if ((header.FrameBytes + header.FragmentBytes - 1) / header.FragmentBytes != header.Count) return false;
+        if ((header.FrameBytes + header.FragmentBytes - 1) / header.FragmentBytes != header.FragmentCount) return false;
         return payloadBytes == Math.Min(header.FragmentBytes, header.FrameBytes - header.Offset);
     }
 
     public void Write(Span<byte> body)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(body, Frame);
+        BinaryPrimitives.WriteUInt32LittleEndian(body, FrameNumber);
         body[4] = Index;
-        body[5] = Count;
+        body[5] = FragmentCount;
         BinaryPrimitives.WriteUInt32LittleEndian(body[6..], (uint)FrameBytes);
         BinaryPrimitives.WriteUInt16LittleEndian(body[10..], (ushort)FragmentBytes);
     }
@@ -197,36 +197,36 @@ internal readonly record struct ChallengeBits(ulong Low, ulong High)
 
 /// <summary>The body of all three handshake messages. The format is FROZEN: every product version must read and write exactly this layout.</summary>
 internal readonly record struct HandshakeBody(
-    HandshakeKind Kind, BodyTarget Target, byte VersionMin, byte VersionMax, SealAlgorithm Algorithm, IncarnationId Incarnation, ulong ConfigurationDigest,
+    HandshakeKind Kind, DatagramDestination Target, byte VersionMin, byte VersionMax, AeadAlgorithm Algorithm, IncarnationId Incarnation, ulong ConfigurationDigest,
     ChallengeBits Challenge, ChallengeBits Echo)
 {
     /// <summary>The digest of the settings that two nodes must share to join one ring, or 0 if the sender supports only wire version 1.</summary>
     public ulong RingDigest { get; init; }
 
     /// <summary>The size of the product version field, which is zero-padded ASCII.</summary>
-    public const int ProductBytes = 32;
+    public const int ProductVersionBytes = 32;
 
     /// <summary>The offset of the ring digest inside the product version field. Readers of the version stop at the zero byte before it. A wire version 1 sender may have text at this offset.</summary>
-    private const int RingDigestOffset = ProductBytes - sizeof(ulong);
+    private const int RingDigestOffset = ProductVersionBytes - sizeof(ulong);
 
     /// <summary>The maximum length of the product version, which leaves space for a zero byte and the ring digest.</summary>
-    private const int ProductTextMax = RingDigestOffset - 1;
+    private const int ProductVersionLengthMax = RingDigestOffset - 1;
 
-    private const int ProductOffset = 1 + BodyTarget.Bytes + 3 + 16 + 8 + 16 + 16;
+    private const int ProductVersionOffset = 1 + DatagramDestination.Bytes + 3 + 16 + 8 + 16 + 16;
 
-    public const int Bytes = ProductOffset + ProductBytes;
+    public const int Bytes = ProductVersionOffset + ProductVersionBytes;
 
     /// <summary>Reads a handshake body. Returns false if the length, kind or algorithm is not part of the frozen format.</summary>
     public static bool TryRead(ReadOnlySpan<byte> body, out HandshakeBody message)
     {
         message = default;
-        if (body.Length != Bytes || body[0] is < 1 or > 3 || body[14] > (byte)SealAlgorithm.ChaCha20Poly1305) return false;
+        if (body.Length != Bytes || body[0] is < 1 or > 3 || body[14] > (byte)AeadAlgorithm.ChaCha20Poly1305) return false;
         message = new HandshakeBody(
-            (HandshakeKind)body[0], BodyTarget.Read(body[1..]), body[12], body[13], (SealAlgorithm)body[14],
-            new IncarnationId(UInt64(body, 23), UInt64(body, 15)), UInt64(body, 31),
-            new ChallengeBits(UInt64(body, 39), UInt64(body, 47)), new ChallengeBits(UInt64(body, 55), UInt64(body, 63)))
+            (HandshakeKind)body[0], DatagramDestination.Read(body[1..]), body[12], body[13], (AeadAlgorithm)body[14],
+            new IncarnationId(ReadUInt64(body, 23), ReadUInt64(body, 15)), ReadUInt64(body, 31),
+            new ChallengeBits(ReadUInt64(body, 39), ReadUInt64(body, 47)), new ChallengeBits(ReadUInt64(body, 55), ReadUInt64(body, 63)))
         {
-            RingDigest = body[13] >= WireHeader.NodeIdsVersion ? UInt64(body, ProductOffset + RingDigestOffset) : 0,
+            RingDigest = body[13] >= WireHeader.FirstVersionWithNodeIds ? ReadUInt64(body, ProductVersionOffset + RingDigestOffset) : 0,
         };
         return true;
     }
@@ -241,16 +241,16 @@ internal readonly record struct HandshakeBody(
         body[14] = (byte)Algorithm;
         ReadOnlySpan<ulong> numbers = [Incarnation.Low, Incarnation.High, ConfigurationDigest, Challenge.Low, Challenge.High, Echo.Low, Echo.High];
         for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteUInt64LittleEndian(body[(15 + (8 * i))..], numbers[i]);
-        product.CopyTo(body[ProductOffset..]);
-        if (VersionMax >= WireHeader.NodeIdsVersion) BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductOffset + RingDigestOffset)..], RingDigest);
+        product.CopyTo(body[ProductVersionOffset..]);
+        if (VersionMax >= WireHeader.FirstVersionWithNodeIds) BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductVersionOffset + RingDigestOffset)..], RingDigest);
     }
 
     /// <summary>Reads the sender's product version for display. Bytes other than printable ASCII become '?'.</summary>
     public static string ReadProductVersion(ReadOnlySpan<byte> body)
     {
-        Span<char> text = stackalloc char[ProductBytes];
+        Span<char> text = stackalloc char[ProductVersionBytes];
         var length = 0;
-        foreach (var b in body[ProductOffset..])
+        foreach (var b in body[ProductVersionOffset..])
         {
             if (b == 0) break;
             text[length++] = b is >= 0x20 and < 0x7f ? (char)b : '?';
@@ -259,32 +259,32 @@ internal readonly record struct HandshakeBody(
     }
 
     /// <summary>Encodes the product version as ASCII, truncated to fit its field.</summary>
-    public static byte[] EncodeProduct(string product)
+    public static byte[] EncodeProductVersion(string product)
     {
         var bytes = Encoding.ASCII.GetBytes(product);
-        return bytes.Length > ProductTextMax ? bytes[..ProductTextMax] : bytes;
+        return bytes.Length > ProductVersionLengthMax ? bytes[..ProductVersionLengthMax] : bytes;
     }
 
-    private static ulong UInt64(ReadOnlySpan<byte> body, int at) => BinaryPrimitives.ReadUInt64LittleEndian(body[at..]);
+    private static ulong ReadUInt64(ReadOnlySpan<byte> body, int at) => BinaryPrimitives.ReadUInt64LittleEndian(body[at..]);
 }
 
 /// <summary>The body of a suspicion message: the suspected nodes, and how long the sender has received nothing from them.</summary>
-internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan Silence)
+internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan SilenceDuration)
 {
     /// <summary>The encoded size in wire version 1, where the suspects are a bitmask over node table positions.</summary>
     public const int Bytes = sizeof(ulong) + sizeof(uint);
 
     /// <summary>The maximum encoded size when the suspects are a list of node ids.</summary>
-    public const int BytesWithIdsMax = sizeof(uint) + NodeList.BytesMax;
+    public const int BytesWithIdsMax = sizeof(uint) + NodeListCodec.BytesMax;
 
     /// <summary>The encoded size when the suspects are a list of node ids.</summary>
-    public int BytesWithIds => sizeof(uint) + NodeList.Bytes(Suspects);
+    public int BytesWithIds => sizeof(uint) + NodeListCodec.GetEncodedBytes(Suspects);
 
     /// <summary>Reads a suspicion message whose suspects are a list of node ids.</summary>
     public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out SuspicionBody suspicion)
     {
         suspicion = default;
-        if (body.Length < sizeof(uint) || !NodeList.TryRead(body[sizeof(uint)..], nodes, out var suspects)) return false;
+        if (body.Length < sizeof(uint) || !NodeListCodec.TryRead(body[sizeof(uint)..], nodes, out var suspects)) return false;
         suspicion = new SuspicionBody(suspects, TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(body)));
         return true;
     }
@@ -302,8 +302,8 @@ internal readonly record struct SuspicionBody(NodeSet Suspects, TimeSpan Silence
     public void WriteWithIds(Span<byte> body, NodeTable nodes)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(body, SilenceMicroseconds);
-        NodeList.Write(body[sizeof(uint)..], Suspects, nodes);
+        NodeListCodec.Write(body[sizeof(uint)..], Suspects, nodes);
     }
 
-    private uint SilenceMicroseconds => (uint)Math.Clamp(Silence.TotalMicroseconds, 0, uint.MaxValue);
+    private uint SilenceMicroseconds => (uint)Math.Clamp(SilenceDuration.TotalMicroseconds, 0, uint.MaxValue);
 }

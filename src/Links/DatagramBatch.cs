@@ -7,10 +7,10 @@ internal sealed class DatagramBatch
     public const int BytesMax = 65_000;
 
     /// <summary>The maximum number of datagrams in a batch (UDP_MAX_SEGMENTS on Linux).</summary>
-    public const int SegmentsMax = 64;
+    public const int DatagramsMax = 64;
 
     private readonly byte[] _bytes = GC.AllocateArray<byte>(BytesMax, pinned: true);
-    private int _used;
+    private int _usedBytes;
     private bool _isClosed;
 
     public NodeSet Targets { get; private set; }
@@ -19,16 +19,16 @@ internal sealed class DatagramBatch
 
     public int Count { get; private set; }
 
-    public ReadOnlySpan<byte> Datagrams => _bytes.AsSpan(0, _used);
+    public ReadOnlySpan<byte> Datagrams => _bytes.AsSpan(0, _usedBytes);
 
     /// <summary>Returns true if a datagram with these targets and this size can be appended to the batch.</summary>
-    public bool Fits(NodeSet targets, int bytes) =>
-        Count == 0 || (!_isClosed && Targets == targets && bytes <= SegmentBytes && Count < SegmentsMax && _used + bytes <= BytesMax);
+    public bool CanAppend(NodeSet targets, int bytes) =>
+        Count == 0 || (!_isClosed && Targets == targets && bytes <= SegmentBytes && Count < DatagramsMax && _usedBytes + bytes <= BytesMax);
 
-    /// <summary>Reserves space for one datagram, which the caller fills. The caller must check <see cref="Fits"/> first.</summary>
-    public Span<byte> Add(NodeSet targets, int bytes)
+    /// <summary>Reserves space for one datagram, which the caller fills. The caller must check <see cref="CanAppend"/> first.</summary>
+    public Span<byte> ReserveDatagram(NodeSet targets, int bytes)
     {
-        Invariant.Holds(Fits(targets, bytes) && bytes <= BytesMax, "LINKS-2", $"{bytes} bytes do not fit in a batch of {Count} datagrams");
+        Invariant.Holds(CanAppend(targets, bytes) && bytes <= BytesMax, "LINKS-2", $"{bytes} bytes do not fit in a batch of {Count} datagrams");
         if (Count == 0)
         {
             Targets = targets;
@@ -36,14 +36,14 @@ internal sealed class DatagramBatch
         }
         _isClosed = bytes < SegmentBytes;
         Count++;
-        var buffer = _bytes.AsSpan(_used, bytes);
-        _used += bytes;
+        var buffer = _bytes.AsSpan(_usedBytes, bytes);
+        _usedBytes += bytes;
         return buffer;
     }
 
     public void Clear()
     {
-        _used = Count = 0;
+        _usedBytes = Count = 0;
         _isClosed = false;
     }
 }

@@ -1,7 +1,7 @@
 namespace Membership.Links;
 
 /// <summary>The AEAD algorithm with which a node encrypts its traffic. The handshake announces it, so hosts with and without AES instructions interoperate.</summary>
-public enum SealAlgorithm
+public enum AeadAlgorithm
 {
     /// <summary>AES-256-GCM, used for all handshakes and for all traffic from hosts with AES instructions.</summary>
     AesGcm,
@@ -14,13 +14,13 @@ public enum SealAlgorithm
 public interface ICipherSuite
 {
     /// <summary>The algorithm with which this host encrypts its own traffic.</summary>
-    SealAlgorithm Preferred => SealAlgorithm.AesGcm;
+    AeadAlgorithm PreferredAlgorithm => AeadAlgorithm.AesGcm;
 
     /// <summary>Creates a cipher for a 32-byte key. The caller must dispose the cipher, which zeroes the key.</summary>
     ICipher Create(ReadOnlySpan<byte> key);
 
     /// <summary>Creates a cipher for a 32-byte key and the given <paramref name="algorithm"/>.</summary>
-    ICipher Create(ReadOnlySpan<byte> key, SealAlgorithm algorithm) => Create(key);
+    ICipher Create(ReadOnlySpan<byte> key, AeadAlgorithm algorithm) => Create(key);
 }
 
 /// <summary>Authenticated encryption under one key. Not thread-safe. Neither method allocates or throws on hostile input.</summary>

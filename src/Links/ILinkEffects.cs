@@ -17,7 +17,7 @@ public enum PeerState
 }
 
 /// <summary>The reason for a change of a peer's state.</summary>
-public enum PeerReason
+public enum PeerChangeReason
 {
     /// <summary>The first handshake with this incarnation of the peer completed.</summary>
     Handshake,
@@ -61,7 +61,7 @@ public enum LinkState
 }
 
 /// <summary>An unauthenticated sign that a peer has crashed. A hint only triggers probes; it never marks a peer dead by itself.</summary>
-public enum LinkHint
+public enum CrashHint
 {
     /// <summary>A datagram to the peer caused an ICMP port unreachable error.</summary>
     PortUnreachable,
@@ -124,13 +124,13 @@ public interface ILinkEffects
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
     /// <summary>Passes an authenticated, non-replayed frame from the given incarnation of a peer to the upper layer.</summary>
-    void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame);
+    void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame);
 
     /// <summary>Reports a change of a peer's state or incarnation.</summary>
-    void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason);
+    void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason);
 
     /// <summary>Reports a peer's row of the connectivity matrix: the nodes with which it has two-way contact, including itself.</summary>
-    void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears);
+    void PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears);
 
     /// <summary>Reports a state change of one link to one peer, for logs and status.</summary>
     void LinkChanged(NodeId peer, LinkId link, LinkState state);
@@ -139,5 +139,5 @@ public interface ILinkEffects
     void FrameLimitChanged(int frameBytesMax);
 
     /// <summary>Reports that a sender with the cluster key has an incompatible wire version or configuration, and describes both nodes' values. Called at most once a minute per peer.</summary>
-    void Incompatible(NodeId peer, string local, string remote);
+    void IncompatiblePeerDetected(NodeId peer, string local, string remote);
 }

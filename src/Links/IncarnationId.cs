@@ -7,7 +7,7 @@ namespace Membership.Links;
 public readonly record struct IncarnationId(ulong High, ulong Low)
 {
     /// <summary>The low 64 bits, used in plaintext headers and ring ids. They suffice to distinguish the incarnations of one node.</summary>
-    public ulong Short => Low;
+    public ulong ShortId => Low;
 
     /// <summary>Formats the id as 32 hexadecimal digits.</summary>
     public override string ToString() =>

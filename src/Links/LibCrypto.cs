@@ -19,7 +19,7 @@ internal sealed unsafe class LibCrypto
     private readonly delegate* unmanaged<nint, int, int, void*, int> _control;
 
     /// <summary>The library names of OpenSSL 3.x and 1.1, in the order in which they are tried.</summary>
-    private static readonly string[] Names = ["libcrypto.so.3", "libcrypto.so.1.1"];
+    private static readonly string[] LibraryNames = ["libcrypto.so.3", "libcrypto.so.1.1"];
 
     private LibCrypto(nint library)
     {
@@ -36,12 +36,12 @@ internal sealed unsafe class LibCrypto
     /// <summary>The loaded library, or null if libcrypto cannot be loaded.</summary>
     public static LibCrypto? Instance { get; } = TryLoad();
 
-    /// <summary>Creates a cipher context and sets up its key schedule. <see cref="Free"/> wipes and frees it.</summary>
-    public nint NewContext(SealAlgorithm algorithm, ReadOnlySpan<byte> key, bool encrypt)
+    /// <summary>Creates a cipher context and sets up its key schedule. <see cref="FreeContext"/> wipes and frees it.</summary>
+    public nint NewContext(AeadAlgorithm algorithm, ReadOnlySpan<byte> key, bool encrypt)
     {
         var context = _newContext();
         if (context == 0) throw new CryptographicException("libcrypto could not allocate a cipher context");
-        var cipher = algorithm == SealAlgorithm.AesGcm ? _aesGcm() : _chaCha();
+        var cipher = algorithm == AeadAlgorithm.AesGcm ? _aesGcm() : _chaCha();
         fixed (byte* keyBytes = key)
         {
             if (_init(context, cipher, 0, null, null, encrypt ? 1 : 0) == 1
@@ -52,7 +52,7 @@ internal sealed unsafe class LibCrypto
         throw new CryptographicException($"libcrypto could not initialize {algorithm}");
     }
 
-    public void Free(nint context) => _freeContext(context);
+    public void FreeContext(nint context) => _freeContext(context);
 
     public bool Seal(nint context, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
     {
@@ -85,7 +85,7 @@ internal sealed unsafe class LibCrypto
 
     private static LibCrypto? TryLoad()
     {
-        foreach (var name in Names)
+        foreach (var name in LibraryNames)
             if (NativeLibrary.TryLoad(name, out var library)) return new LibCrypto(library);
         return null;
     }

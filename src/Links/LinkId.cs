@@ -4,7 +4,7 @@ namespace Membership.Links;
 public readonly record struct LinkId(byte Index)
 {
     /// <summary>The maximum number of links per node.</summary>
-    public const int Max = 8;
+    public const int LinksPerNodeMax = 8;
 
     /// <summary>The link's letter, A to H.</summary>
     public char Name => (char)('A' + Index);

@@ -4,7 +4,7 @@ namespace Membership.Links;
 public sealed partial class LinkLayer
 {
     /// <summary>The number of probes in one burst.</summary>
-    private const int BurstProbes = 5;
+    private const int ProbesPerBurst = 5;
 
     /// <summary>The minimum number of unanswered probes before a silent link is marked down.</summary>
     private const int ProbesBeforeLinkDown = 3;
@@ -12,13 +12,13 @@ public sealed partial class LinkLayer
     /// <summary>The number of unanswered probes after which the other peers are sent a suspicion message.</summary>
     private const int ProbesBeforeSuspicion = 2;
 
-    private static readonly TimeSpan BurstInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ProbeBurstInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>After a crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links with a long round-trip time.</summary>
-    private static readonly TimeSpan HintTimeout = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan CrashHintTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Datagrams that arrive this soon after a crash hint may have been sent before the crash. During this period only a probe reply clears the hint.</summary>
-    private static readonly TimeSpan InFlightGrace = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan CrashHintGracePeriod = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The end of this node's last stall. Silence before this instant does not count against a peer.</summary>
     private Instant _lastStallEnd;
@@ -27,37 +27,37 @@ public sealed partial class LinkLayer
     private Instant? _lastSuspicionBroadcast;
 
     /// <summary>Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.</summary>
-    private TimeSpan ProbeThreshold(PeerLink link) => link.PeerIsNeighbour ? _heartbeatInterval * 3 / 2 : _options.NonNeighbourHeartbeat * 2;
+    private TimeSpan GetSilenceBeforeProbing(PeerLink link) => link.PeerIsNeighbour ? _heartbeatInterval * 3 / 2 : _options.NonNeighbourHeartbeatInterval * 2;
 
     private static Instant Later(Instant one, Instant other) => one > other ? one : other;
 
     /// <summary>Returns the instant from which a link's silence counts: the last receive or the end of the last local stall, whichever is later.</summary>
-    private Instant LastReceiveOrStall(PeerLink link) => Later(link.LastHeard ?? _lastStallEnd, _lastStallEnd);
+    private Instant LastReceiveOrStall(PeerLink link) => Later(link.LastReceivedAt ?? _lastStallEnd, _lastStallEnd);
 
     /// <summary>Escalates silence on a link: first probes the peer, then notifies the other peers, and finally marks the link down.</summary>
     private void CheckSilence(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
-        if (!link.Hears) return;
-        var probeAt = LastReceiveOrStall(link) + ProbeThreshold(link);
+        if (!link.IsReceiving) return;
+        var probeAt = LastReceiveOrStall(link) + GetSilenceBeforeProbing(link);
         if (!link.IsProbing)
         {
             if (now < probeAt) { ScheduleTick(probeAt); return; }
             BeginProbes(now, peer, link, link.PeerIsNeighbour ? LastReceiveOrStall(link) : now, isBurst: true);
         }
         if (link.UnansweredProbes >= ProbesBeforeSuspicion && !peer.IsSuspicionSent && IsSilentOnAllLinks(now, peer)) BroadcastSuspicion(now, peer, effects);
-        var downAt = Later(Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDown, link.LastProbe + BurstInterval);
+        var downAt = Later(Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDownTimeout, link.LastProbeAt + ProbeBurstInterval);
         if (link.UnansweredProbes < ProbesBeforeLinkDown) return;
         if (now < downAt) { ScheduleTick(downAt); return; }
         EndProbes(link);
-        link.Hears = false;
+        link.IsReceiving = false;
         link.ForceHeartbeatBy(now);
-        UpdateLink(now, peer, link, PeerReason.Silent, effects);
+        UpdateLinkAndPeerState(now, peer, link, PeerChangeReason.Silent, effects);
     }
 
     private bool IsSilentOnAllLinks(Instant now, Peer peer)
     {
         foreach (var link in peer.Links)
-            if (link.Hears && now - LastReceiveOrStall(link) <= _heartbeatInterval) return false;
+            if (link.IsReceiving && now - LastReceiveOrStall(link) <= _heartbeatInterval) return false;
         return true;
     }
 
@@ -70,71 +70,71 @@ public sealed partial class LinkLayer
             link.IsProbing = true;
             link.UnansweredProbes = 0;
             link.SilentSince = silentSince;
-            link.NextProbe = Later(now, link.LastProbe + BurstInterval);
-            link.BurstLeft = BurstProbes;
+            link.NextProbeAt = Later(now, link.LastProbeAt + ProbeBurstInterval);
+            link.BurstProbesLeft = ProbesPerBurst;
         }
-        else if (isBurst && link.BurstLeft == 0)
+        else if (isBurst && link.BurstProbesLeft == 0)
         {
-            link.BurstLeft = BurstProbes;
-            link.NextProbe = Later(now, link.LastProbe + BurstInterval);
+            link.BurstProbesLeft = ProbesPerBurst;
+            link.NextProbeAt = Later(now, link.LastProbeAt + ProbeBurstInterval);
         }
         if (silentSince < link.SilentSince) link.SilentSince = silentSince;
-        ScheduleTick(link.NextProbe);
+        ScheduleTick(link.NextProbeAt);
     }
 
     private static void EndProbes(PeerLink link)
     {
         link.IsProbing = false;
-        link.UnansweredProbes = link.BurstLeft = 0;
+        link.UnansweredProbes = link.BurstProbesLeft = 0;
     }
 
     private void SendProbeIfDue(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
-        if (now >= link.NextProbe)
+        if (now >= link.NextProbeAt)
         {
-            if (link.BurstLeft == 0 && !link.Hears)
+            if (link.BurstProbesLeft == 0 && !link.IsReceiving)
             {
                 EndProbes(link); // a link that is already down is probed only during the burst
                 return;
             }
-            SendReport(now, peer, link, BodyKind.Probe, echo: link.PeerTimestamp, effects);
+            SendConnectivityReport(now, peer, link, DatagramBodyKind.Probe, echo: link.PeerTimestamp, effects);
             link.UnansweredProbes++;
-            link.LastProbe = now;
-            if (link.BurstLeft > 0) link.BurstLeft--;
-            link.NextProbe = now + (link.BurstLeft > 0 || _heartbeatInterval / 2 < BurstInterval ? BurstInterval : _heartbeatInterval / 2);
+            link.LastProbeAt = now;
+            if (link.BurstProbesLeft > 0) link.BurstProbesLeft--;
+            link.NextProbeAt = now + (link.BurstProbesLeft > 0 || _heartbeatInterval / 2 < ProbeBurstInterval ? ProbeBurstInterval : _heartbeatInterval / 2);
         }
-        ScheduleTick(link.NextProbe);
+        ScheduleTick(link.NextProbeAt);
     }
 
-    private static Instant HintDeadline(Peer peer, Instant hintAt)
+    private static Instant GetCrashHintDeadline(Peer peer, Instant hintAt)
     {
-        var roundTrips = (peer.RttMax * 2) + BurstInterval;
-        return hintAt + (roundTrips > HintTimeout ? roundTrips : HintTimeout);
+        var roundTrips = (peer.RttMax * 2) + ProbeBurstInterval;
+        return hintAt + (roundTrips > CrashHintTimeout ? roundTrips : CrashHintTimeout);
     }
 
-    private void CheckHintTimeout(Instant now, Peer peer, ILinkEffects effects)
+    private void CheckCrashHintTimeout(Instant now, Peer peer, ILinkEffects effects)
     {
-        if (peer.HintAt is not { } hintAt) return;
-        var deadline = HintDeadline(peer, hintAt);
+        if (peer.CrashHintAt is not { } hintAt) return;
+        var deadline = GetCrashHintDeadline(peer, hintAt);
         if (now < deadline) { ScheduleTick(deadline); return; }
-        peer.HintAt = null;
-        MarkAllLinksDown(now, peer, PeerReason.ProcessGone, effects);
+        peer.CrashHintAt = null;
+        MarkAllLinksDown(now, peer, PeerChangeReason.ProcessGone, effects);
     }
 
     /// <summary>Notifies the reachable peers of a suspected node, so that they all probe it at the same time.</summary>
     private void BroadcastSuspicion(Instant now, Peer suspect, ILinkEffects effects)
     {
-        if (suspect.IsSuspicionSent || now < suspect.SuspicionSentAt + HintTimeout) return;
+        if (suspect.IsSuspicionSent || now < suspect.SuspicionSentAt + CrashHintTimeout) return;
         suspect.IsSuspicionSent = true;
         suspect.SuspicionSentAt = now;
         var silence = TimeSpan.MaxValue;
         foreach (var link in suspect.Links)
         {
-            if (!link.Hears) continue;
+            if (!link.IsReceiving) continue;
             var since = now - Later(link.SilentSince, LastReceiveOrStall(link));
             if (since < silence) silence = since;
         }
-        SendSuspicion(now, suspect.Set, _reachable.Without(_self) - suspect.Set, silence, effects);
+        SendSuspicion(now, suspect.SingletonSet, _reachable.Without(_selfPosition) - suspect.SingletonSet, silence, effects);
 
         // This node may be the isolated one. Then no peer receives the suspicion, so it must also probe the silent peers itself.
         if (silence != TimeSpan.MaxValue) ProbeQuietPeers(now, Later(now + -silence, _lastStallEnd));
@@ -149,14 +149,14 @@ public sealed partial class LinkLayer
         ids = ids[..suspicion.BytesWithIds];
         suspicion.WriteWithIds(ids, _options.Nodes);
         var usingNodeIds = PeersUsingNodeIds();
-        Span<ulong> perLink = stackalloc ulong[LinkId.Max];
+        Span<ulong> perLink = stackalloc ulong[LinkId.LinksPerNodeMax];
         perLink.Clear();
-        SplitByLink(listeners, perLink);
+        GroupTargetsByLink(listeners, perLink);
         foreach (var link in _linkOrder)
         {
             var set = new NodeSet(perLink[link.Index]);
-            SendToSet(now, link, set & usingNodeIds, BodyKind.SuspicionWithIds, ids, effects);
-            SendToSet(now, link, set - usingNodeIds, BodyKind.Suspicion, bits, effects);
+            SendToNodes(now, link, set & usingNodeIds, DatagramBodyKind.SuspicionWithIds, ids, effects);
+            SendToNodes(now, link, set - usingNodeIds, DatagramBodyKind.Suspicion, bits, effects);
         }
         _hasQueuedControl = true;
     }
@@ -165,26 +165,26 @@ public sealed partial class LinkLayer
     {
         var set = NodeSet.Empty;
         foreach (var peer in _peers)
-            if (peer.Session is { UsesNodeIds: true }) set |= peer.Set;
+            if (peer.Session is { UsesNodeIds: true }) set |= peer.SingletonSet;
         return set;
     }
 
-    private void OnPeerSuspicion(Instant now, Peer peer, PeerLink link, BodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    private void OnPeerSuspicion(Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        if (!TryReadSuspicion(peer, kind, rest, out var body)) { Drop(DropReason.Malformed); return; }
+        if (!TryReadSuspicion(peer, kind, rest, out var body)) { CountDrop(DropReason.Malformed); return; }
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
-        var silentSince = Later(now + -body.Silence, _lastStallEnd);
-        foreach (var position in body.Suspects & _options.Nodes.All.Without(_self).Without(peer.Position))
-            if (_peersByPosition[position] is { HearsAny: true } suspect)
-                foreach (var each in suspect.Links) BeginProbes(now, suspect, each, TimeoutStart(each, silentSince), isBurst: true);
+        var silentSince = Later(now + -body.SilenceDuration, _lastStallEnd);
+        foreach (var position in body.Suspects & _options.Nodes.All.Without(_selfPosition).Without(peer.Position))
+            if (_peersByPosition[position] is { IsReceivingOnAnyLink: true } suspect)
+                foreach (var each in suspect.Links) BeginProbes(now, suspect, each, GetLinkDownTimerStart(each, silentSince), isBurst: true);
         ProbeQuietPeers(now, silentSince);
     }
 
-    private bool TryReadSuspicion(Peer peer, BodyKind kind, ReadOnlySpan<byte> rest, out SuspicionBody suspicion)
+    private bool TryReadSuspicion(Peer peer, DatagramBodyKind kind, ReadOnlySpan<byte> rest, out SuspicionBody suspicion)
     {
         suspicion = default;
-        var hasIds = kind == BodyKind.SuspicionWithIds;
-        if (hasIds != SessionOf(peer).UsesNodeIds) return false;
+        var hasIds = kind == DatagramBodyKind.SuspicionWithIds;
+        if (hasIds != GetRequiredSession(peer).UsesNodeIds) return false;
         if (hasIds) return SuspicionBody.TryReadWithIds(rest, _options.Nodes, out suspicion);
         if (rest.Length != SuspicionBody.Bytes) return false;
         suspicion = SuspicionBody.Read(rest);
@@ -195,9 +195,9 @@ public sealed partial class LinkLayer
     {
         foreach (var peer in _peers)
             foreach (var link in peer.Links)
-                if (link.Hears && now - LastReceiveOrStall(link) > _heartbeatInterval) BeginProbes(now, peer, link, TimeoutStart(link, silentSince), isBurst: false);
+                if (link.IsReceiving && now - LastReceiveOrStall(link) > _heartbeatInterval) BeginProbes(now, peer, link, GetLinkDownTimerStart(link, silentSince), isBurst: false);
     }
 
     /// <summary>Returns the instant from which the link_down timeout runs: the last receive for a ring neighbour, and no earlier than the first suspicion for any other peer.</summary>
-    private Instant TimeoutStart(PeerLink link, Instant noticed) => link.PeerIsNeighbour ? LastReceiveOrStall(link) : Later(LastReceiveOrStall(link), noticed);
+    private Instant GetLinkDownTimerStart(PeerLink link, Instant noticed) => link.PeerIsNeighbour ? LastReceiveOrStall(link) : Later(LastReceiveOrStall(link), noticed);
 }

@@ -10,7 +10,7 @@ public sealed partial class LinkLayer
     private const int OneWayHandshakesMax = 8;
 
     /// <summary>The amount by which send counters skip ahead after a suspected VM snapshot rollback. It exceeds what a host can send between snapshot and rollback, and a 64-bit counter allows 2^32 such skips.</summary>
-    private const ulong CounterSkip = 1UL << 32;
+    private const ulong RollbackCounterSkip = 1UL << 32;
 
     /// <summary>The maximum number of hellos answered per second for each peer and link. This limits the effect of a replay flood.</summary>
     private const int HelloRepliesPerSecondMax = 20;
@@ -23,18 +23,18 @@ public sealed partial class LinkLayer
     private ulong _challengeCounter;
 
     /// <summary>The nonce counter for handshake messages. It starts at a random value, so that incarnations, which share the handshake key, do not reuse a nonce.</summary>
-    private ulong _handshakeCounter;
+    private ulong _handshakeNonceCounter;
 
     private void OnHandshake(Instant now, Peer peer, PeerLink link, in WireHeader header, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        if (!HandshakeBody.TryRead(body, out var message) || message.Incarnation.Short != header.ShortIncarnation) { Drop(DropReason.Malformed); return; }
-        if (message.Target.Node != _options.Self || message.Target.Link != link.Id) { Drop(DropReason.WrongTarget); return; }
-        if (message.Kind != HandshakeKind.Hello && message.Target.ShortIncarnation != _incarnation.Short) { Drop(DropReason.WrongTarget); return; }
-        if (message.Incarnation == _incarnation) { Drop(DropReason.UnexpectedHandshake); return; }
+        if (!HandshakeBody.TryRead(body, out var message) || message.Incarnation.ShortId != header.ShortIncarnation) { CountDrop(DropReason.Malformed); return; }
+        if (message.Target.Node != _options.Self || message.Target.Link != link.Id) { CountDrop(DropReason.WrongTarget); return; }
+        if (message.Kind != HandshakeKind.Hello && message.Target.ShortIncarnation != _incarnation.ShortId) { CountDrop(DropReason.WrongTarget); return; }
+        if (message.Incarnation == _incarnation) { CountDrop(DropReason.UnexpectedHandshake); return; }
         if (message.Kind == HandshakeKind.Hello)
         {
-            if (!TryConsumeHelloReply(now, link)) { Drop(DropReason.UnexpectedHandshake); return; }
-            SendHandshake(now, peer, link, HandshakeKind.Challenge, message.Incarnation.Short, message.Challenge, effects);
+            if (!TryTakeHelloReplyQuota(now, link)) { CountDrop(DropReason.UnexpectedHandshake); return; }
+            SendHandshake(now, peer, link, HandshakeKind.Challenge, message.Incarnation.ShortId, message.Challenge, effects);
         }
         if (!IsCompatible(now, peer, message, body, effects)) return;
         if (peer.Session?.Incarnation == message.Incarnation) peer.ConfigurationDigest = message.ConfigurationDigest;
@@ -44,11 +44,11 @@ public sealed partial class LinkLayer
     private void OnChallengeEcho(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
         if (peer.Session is { } present && present.Incarnation == message.Incarnation && message.Echo == peer.LastEchoedChallenge) return; // a duplicate from another link
-        if (peer.Challenge.IsNone || message.Echo != peer.Challenge) { Drop(DropReason.UnexpectedHandshake); return; }
+        if (peer.Challenge.IsNone || message.Echo != peer.Challenge) { CountDrop(DropReason.UnexpectedHandshake); return; }
         peer.LastEchoedChallenge = peer.Challenge;
         peer.Challenge = default;
         peer.NeedsDigestUpdate = false;
-        if (message.Kind == HandshakeKind.Challenge) SendHandshake(now, peer, link, HandshakeKind.Response, message.Incarnation.Short, message.Challenge, effects);
+        if (message.Kind == HandshakeKind.Challenge) SendHandshake(now, peer, link, HandshakeKind.Response, message.Incarnation.ShortId, message.Challenge, effects);
         if (peer.Session?.Incarnation == message.Incarnation)
         {
             SkipCountersIfRolledBack(peer);
@@ -62,63 +62,63 @@ public sealed partial class LinkLayer
     /// <summary>Skips the send counters ahead if a peer keeps completing handshakes but receives no other traffic. That happens when this host was restored from a memory snapshot: the peer has already seen higher counters and drops new datagrams as replays.</summary>
     private void SkipCountersIfRolledBack(Peer peer)
     {
-        peer.OneWayHandshakes = Array.Exists(peer.Links, static link => link.HeardByPeer) ? 0 : peer.OneWayHandshakes + 1;
-        if (peer.OneWayHandshakes < OneWayHandshakesMax) return;
-        peer.OneWayHandshakes = 0;
-        for (var link = 0; link < _sendCounters.Length; link++) _sendCounters[link] += CounterSkip;
+        peer.OneWayHandshakeCount = Array.Exists(peer.Links, static link => link.IsPeerReceiving) ? 0 : peer.OneWayHandshakeCount + 1;
+        if (peer.OneWayHandshakeCount < OneWayHandshakesMax) return;
+        peer.OneWayHandshakeCount = 0;
+        for (var link = 0; link < _sendCounters.Length; link++) _sendCounters[link] += RollbackCounterSkip;
     }
 
     private void EstablishSession(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ILinkEffects effects)
     {
         if (peer.Session is { } old)
         {
-            MarkAllLinksDown(now, peer, PeerReason.Restarted, effects);
+            MarkAllLinksDown(now, peer, PeerChangeReason.Restarted, effects);
             old.WasReplaced = true;
             RetainEndedSession(old);
         }
         var known = TryResumeSession(peer.Node, message.Incarnation);
-        peer.Session = known ?? new Session(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm, peer.WireVersion);
+        peer.Session = known ?? new PeerSession(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm, peer.WireVersion);
         peer.Session.HasLeft = false;   // it has just completed a handshake
-        peer.Row = null;
-        peer.HintAt = null;
+        peer.ReportedReachableNodes = null;
+        peer.CrashHintAt = null;
         peer.NewestReport = null;   // a new incarnation has an unrelated clock
         peer.IsSuspicionSent = false;
         peer.State = PeerState.Unknown;
-        peer.Fragments.Reset();
+        peer.Reassembler.Reset();
         foreach (var each in peer.Links)
         {
             each.Reset();
             each.ForceHeartbeatBy(now);
         }
-        link.Hears = true;
-        link.LastHeard = now;
-        UpdateLink(now, peer, link, known is { WasReplaced: true } ? PeerReason.Returned : PeerReason.Handshake, effects);
+        link.IsReceiving = true;
+        link.LastReceivedAt = now;
+        UpdateLinkAndPeerState(now, peer, link, known is { WasReplaced: true } ? PeerChangeReason.Returned : PeerChangeReason.Handshake, effects);
         ScheduleTick(now);
     }
 
-    private static bool TryConsumeHelloReply(Instant now, PeerLink link)
+    private static bool TryTakeHelloReplyQuota(Instant now, PeerLink link)
     {
-        if (link.HelloReplies == 0 || now - link.HelloRepliesSince >= TimeSpan.FromSeconds(1))
+        if (link.HelloReplyCount == 0 || now - link.HelloRepliesSince >= TimeSpan.FromSeconds(1))
         {
             link.HelloRepliesSince = now;
-            link.HelloReplies = 0;
+            link.HelloReplyCount = 0;
         }
-        if (link.HelloReplies >= HelloRepliesPerSecondMax) return false;
-        link.HelloReplies++;
+        if (link.HelloReplyCount >= HelloRepliesPerSecondMax) return false;
+        link.HelloReplyCount++;
         return true;
     }
 
     private bool IsCompatible(Instant now, Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        var version = CommonVersion(message);
-        var usesNodeIds = version >= WireHeader.NodeIdsVersion;
+        var version = GetCommonWireVersion(message);
+        var usesNodeIds = version >= WireHeader.FirstVersionWithNodeIds;
         var isEqual = usesNodeIds ? message.RingDigest == _options.RingDigest : message.ConfigurationDigest == _options.ConfigurationDigest;
         if (version != 0 && isEqual) return true;
-        Drop(version != 0 ? DropReason.ConfigurationDiffers : DropReason.UnknownVersion);
-        if (peer.IncompatibleAt is { } last && now < last + IncompatibleReportInterval) return false;
-        peer.IncompatibleAt = now;
+        CountDrop(version != 0 ? DropReason.ConfigurationDiffers : DropReason.UnknownVersion);
+        if (peer.IncompatibleReportedAt is { } last && now < last + IncompatibleReportInterval) return false;
+        peer.IncompatibleReportedAt = now;
         RecordPeerVersions(peer, message, body);
-        effects.Incompatible(
+        effects.IncompatiblePeerDetected(
             peer.Node,
             FormatVersions(_options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, usesNodeIds, usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest),
             FormatVersions(message.VersionMin, message.VersionMax, peer.ProductVersion, usesNodeIds, usesNodeIds ? message.RingDigest : message.ConfigurationDigest));
@@ -126,7 +126,7 @@ public sealed partial class LinkLayer
     }
 
     /// <summary>Returns the highest wire version that both nodes support, or 0 if there is none.</summary>
-    private byte CommonVersion(in HandshakeBody message)
+    private byte GetCommonWireVersion(in HandshakeBody message)
     {
         var highest = Math.Min(message.VersionMax, _options.WireVersionMax);
         return highest >= message.VersionMin && highest >= _options.WireVersionMin ? highest : (byte)0;
@@ -136,7 +136,7 @@ public sealed partial class LinkLayer
     private void RecordPeerVersions(Peer peer, in HandshakeBody message, ReadOnlySpan<byte> body)
     {
         peer.ProductVersion = HandshakeBody.ReadProductVersion(body);
-        peer.WireVersion = CommonVersion(message);
+        peer.WireVersion = GetCommonWireVersion(message);
         peer.ConfigurationDigest = message.ConfigurationDigest;
     }
 
@@ -149,20 +149,20 @@ public sealed partial class LinkLayer
     private void SendHandshake(Instant now, Peer peer, PeerLink link, HandshakeKind kind, ulong shortIncarnation, ChallengeBits echo, ILinkEffects effects)
     {
         var body = new HandshakeBody(
-            kind, new BodyTarget(peer.Node, shortIncarnation, link.Id), _options.WireVersionMin, _options.WireVersionMax, _ciphers.Preferred, _incarnation,
-            _options.ConfigurationDigest, ChallengeFor(now, peer), echo)
+            kind, new DatagramDestination(peer.Node, shortIncarnation, link.Id), _options.WireVersionMin, _options.WireVersionMax, _cipherSuite.PreferredAlgorithm, _incarnation,
+            _options.ConfigurationDigest, GetOrRenewChallenge(now, peer), echo)
         { RingDigest = _options.RingDigest };
-        var datagram = ReserveDatagram(link.Id, peer.Set, WireHeader.Overhead + HandshakeBody.Bytes, effects);
-        body.Write(datagram[WireHeader.Bytes..^ICipher.TagBytes], _product);
-        SealInPlace(link.Id, WireClass.Handshake, ++_handshakeCounter, _keys.HandshakeCipher(_keys.ActiveSlot), datagram);
+        var datagram = ReserveDatagram(link.Id, peer.SingletonSet, WireHeader.HeaderAndTagBytes + HandshakeBody.Bytes, effects);
+        body.Write(datagram[WireHeader.Bytes..^ICipher.TagBytes], _productVersionBytes);
+        EncryptInPlace(link.Id, DatagramClass.Handshake, ++_handshakeNonceCounter, _keys.GetHandshakeCipher(_keys.ActiveKeySlot), datagram);
         _hasQueuedControl = true;
     }
 
-    private ChallengeBits ChallengeFor(Instant now, Peer peer)
+    private ChallengeBits GetOrRenewChallenge(Instant now, Peer peer)
     {
-        if (!peer.Challenge.IsNone && now - peer.ChallengeSince < ChallengeLifetime) return peer.Challenge;
+        if (!peer.Challenge.IsNone && now - peer.ChallengeCreatedAt < ChallengeLifetime) return peer.Challenge;
         peer.Challenge = GenerateChallenge();
-        peer.ChallengeSince = now;
+        peer.ChallengeCreatedAt = now;
         return peer.Challenge;
     }
 

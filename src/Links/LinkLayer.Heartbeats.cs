@@ -18,10 +18,10 @@ public sealed partial class LinkLayer
     private static readonly TimeSpan RetryIntervalMax = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The maximum delay that rate limiting adds to a heartbeat that reports a connectivity change.</summary>
-    private static readonly TimeSpan UpdateIntervalMax = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan UpdateHeartbeatDelayMax = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A timestamp that was held longer than this before being echoed is not used to measure round-trip time.</summary>
-    private const uint EchoHeldMicrosecondsMax = 60_000_000;
+    private const uint EchoDelayMicrosecondsMax = 60_000_000;
 
     private TimeSpan _heartbeatInterval;
     private TimeSpan _mtuVerifyInterval;
@@ -35,12 +35,12 @@ public sealed partial class LinkLayer
     {
         if (peer.Session is null or { HasLeft: true })
         {
-            if (now >= link.NextHeartbeat)
+            if (now >= link.NextHeartbeatAt)
             {
                 SendHello(now, peer, link, effects);
-                link.NextHeartbeat = now + _retryInterval;
+                link.NextHeartbeatAt = now + _retryInterval;
             }
-            ScheduleTick(link.NextHeartbeat);
+            ScheduleTick(link.NextHeartbeatAt);
             return;
         }
         CheckSilence(now, peer, link, effects);
@@ -51,98 +51,98 @@ public sealed partial class LinkLayer
 
     private void SendHeartbeatIfDue(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
-        if (now >= link.NextHeartbeat)
+        if (now >= link.NextHeartbeatAt)
         {
             var isNeighbour = _neighbours.Contains(peer.Position);
-            var isCoveredByTraffic = !link.HasUpdate && link.State == LinkState.Up && isNeighbour && link.LastSent > link.LastHeartbeat
-                && now - link.LastSent < _heartbeatInterval && now - link.LastHeartbeat < _options.LinkDown;
-            if (isCoveredByTraffic) link.NextHeartbeat = link.LastSent + _heartbeatInterval;
+            var isCoveredByTraffic = !link.MustSendHeartbeat && link.State == LinkState.Up && isNeighbour && link.LastSentAt > link.LastHeartbeatAt
+                && now - link.LastSentAt < _heartbeatInterval && now - link.LastHeartbeatAt < _options.LinkDownTimeout;
+            if (isCoveredByTraffic) link.NextHeartbeatAt = link.LastSentAt + _heartbeatInterval;
             else
             {
                 // Without two-way contact, the peer may lack a session: it may have restarted, or our response to its challenge may have been lost.
                 if (peer.State != PeerState.Reachable || peer.NeedsDigestUpdate) SendHello(now, peer, link, effects);
-                SendReport(now, peer, link, BodyKind.Heartbeat, echo: link.PeerTimestamp, effects);
-                link.LastHeartbeat = now;
-                link.HasUpdate = false;
-                link.NextHeartbeat = now + (link.State == LinkState.Down || peer.State == PeerState.Dead ? _retryInterval : isNeighbour ? _heartbeatInterval : _options.NonNeighbourHeartbeat);
+                SendConnectivityReport(now, peer, link, DatagramBodyKind.Heartbeat, echo: link.PeerTimestamp, effects);
+                link.LastHeartbeatAt = now;
+                link.MustSendHeartbeat = false;
+                link.NextHeartbeatAt = now + (link.State == LinkState.Down || peer.State == PeerState.Dead ? _retryInterval : isNeighbour ? _heartbeatInterval : _options.NonNeighbourHeartbeatInterval);
             }
         }
-        ScheduleTick(link.NextHeartbeat);
+        ScheduleTick(link.NextHeartbeatAt);
     }
 
-    private void OnReport(Instant now, Peer peer, PeerLink link, BodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    private void OnConnectivityReport(Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        if (!TryReadReport(peer, kind, rest, out var report)) { Drop(DropReason.Malformed); return; }
+        if (!TryReadConnectivityReport(peer, kind, rest, out var report)) { CountDrop(DropReason.Malformed); return; }
         MeasureLossAndRtt(now, link, report);
         link.PeerTimestamp = report.Timestamp;
         link.PeerTimestampReceivedAt = now;
         link.PeerIsNeighbour = report.IsNeighbour;
-        ScheduleTick(now + ProbeThreshold(link));
-        RecordReceive(now, peer, link, IsReplyAfterHint(peer, kind, report), effects);
-        if (kind is BodyKind.Probe or BodyKind.ProbeWithIds) SendReport(now, peer, link, BodyKind.ProbeReply, report.Timestamp, effects);
+        ScheduleTick(now + GetSilenceBeforeProbing(link));
+        RecordReceive(now, peer, link, IsReplyAfterCrashHint(peer, kind, report), effects);
+        if (kind is DatagramBodyKind.Probe or DatagramBodyKind.ProbeWithIds) SendConnectivityReport(now, peer, link, DatagramBodyKind.ProbeReply, report.Timestamp, effects);
         if (peer.NewestReport is { } newest && now - newest.At < TransitTimeMax && unchecked((int)(report.Timestamp - newest.Stamp)) < 0) return;   // a newer report has already arrived on a faster link
         peer.NewestReport = (report.Timestamp, now);
-        ApplyHeardLinks(now, peer, report.HeardLinks, effects);
-        if (peer.Row == report.Row) return;
-        peer.Row = report.Row;
-        effects.PeerRow(peer.Node, SessionOf(peer).Incarnation, report.Row);
+        ApplyPeerReceivingLinks(now, peer, report.ReceivingLinksMask, effects);
+        if (peer.ReportedReachableNodes == report.ReachableNodes) return;
+        peer.ReportedReachableNodes = report.ReachableNodes;
+        effects.PeerConnectivityReported(peer.Node, GetRequiredSession(peer).Incarnation, report.ReachableNodes);
     }
 
     /// <summary>Parses a report in the session's wire version. The bitmask form is accepted only from a peer known to have the same node table.</summary>
-    private bool TryReadReport(Peer peer, BodyKind kind, ReadOnlySpan<byte> rest, out ConnectivityReport report)
+    private bool TryReadConnectivityReport(Peer peer, DatagramBodyKind kind, ReadOnlySpan<byte> rest, out ConnectivityReport report)
     {
         report = default;
-        var hasIds = kind >= BodyKind.HeartbeatWithIds;
-        if (hasIds != SessionOf(peer).UsesNodeIds) return false;
+        var hasIds = kind >= DatagramBodyKind.HeartbeatWithIds;
+        if (hasIds != GetRequiredSession(peer).UsesNodeIds) return false;
         if (hasIds) return ConnectivityReport.TryReadWithIds(rest, _options.Nodes, out report);
         if (rest.Length != ConnectivityReport.Bytes) return false;
         report = ConnectivityReport.Read(rest);
-        return (report.Row - _options.Nodes.All).IsEmpty;
+        return (report.ReachableNodes - _options.Nodes.All).IsEmpty;
     }
 
     /// <summary>Returns true if the report replies to a probe that was sent after the pending crash hint.</summary>
-    private static bool IsReplyAfterHint(Peer peer, BodyKind kind, in ConnectivityReport report) =>
-        kind is BodyKind.ProbeReply or BodyKind.ProbeReplyWithIds && peer.HintAt is { } hintAt && unchecked((int)(report.Echo - ToTimestamp(hintAt))) >= 0;
+    private static bool IsReplyAfterCrashHint(Peer peer, DatagramBodyKind kind, in ConnectivityReport report) =>
+        kind is DatagramBodyKind.ProbeReply or DatagramBodyKind.ProbeReplyWithIds && peer.CrashHintAt is { } hintAt && unchecked((int)(report.EchoedTimestamp - ToTimestamp(hintAt))) >= 0;
 
     private static void MeasureLossAndRtt(Instant now, PeerLink link, in ConnectivityReport report)
     {
         link.Loss.Record(now, report.Sequence);
-        if (report.Echo == 0 || report.HeldMicroseconds > EchoHeldMicrosecondsMax) return;
-        var microseconds = unchecked(ToTimestamp(now) - report.Echo - report.HeldMicroseconds);
-        if (microseconds > EchoHeldMicrosecondsMax) return;
+        if (report.EchoedTimestamp == 0 || report.EchoDelayMicroseconds > EchoDelayMicrosecondsMax) return;
+        var microseconds = unchecked(ToTimestamp(now) - report.EchoedTimestamp - report.EchoDelayMicroseconds);
+        if (microseconds > EchoDelayMicrosecondsMax) return;
         var sample = TimeSpan.FromMicroseconds(microseconds);
-        link.RoundTrips.Add(sample);
+        link.RttHistogram.Add(sample);
         link.Rtt = link.Rtt is { } rtt ? rtt + ((sample - rtt) / 8) : sample;
     }
 
     private static uint ToTimestamp(Instant now) => Math.Max(1, unchecked((uint)(now.Nanoseconds / 1000)));
 
-    private void ApplyHeardLinks(Instant now, Peer peer, byte heardLinks, ILinkEffects effects)
+    private void ApplyPeerReceivingLinks(Instant now, Peer peer, byte heardLinks, ILinkEffects effects)
     {
         foreach (var link in peer.Links)
         {
             var heard = (heardLinks & (1 << link.Id.Index)) != 0;
-            if (heard == link.HeardByPeer) continue;
-            link.HeardByPeer = heard;
-            UpdateLink(now, peer, link, heard ? PeerReason.Heard : PeerReason.NotHeardByPeer, effects);
+            if (heard == link.IsPeerReceiving) continue;
+            link.IsPeerReceiving = heard;
+            UpdateLinkAndPeerState(now, peer, link, heard ? PeerChangeReason.Heard : PeerChangeReason.NotHeardByPeer, effects);
         }
     }
 
     /// <summary>Records that an authentic datagram arrived. Shortly after a crash hint, only a probe reply proves that the peer is alive, because other datagrams may predate the crash.</summary>
     private void RecordReceive(Instant now, Peer peer, PeerLink link, bool isReplyAfterHint, ILinkEffects effects)
     {
-        link.LastHeard = now;
-        if (peer.HintAt is { } hintAt && (isReplyAfterHint || now - hintAt >= InFlightGrace)) peer.HintAt = null;
-        if (peer.HintAt is null)
+        link.LastReceivedAt = now;
+        if (peer.CrashHintAt is { } hintAt && (isReplyAfterHint || now - hintAt >= CrashHintGracePeriod)) peer.CrashHintAt = null;
+        if (peer.CrashHintAt is null)
         {
             if (link.IsProbing) EndProbes(link);
             peer.IsSuspicionSent = false;
         }
-        if (link.Hears) return;
-        link.Hears = true;
-        ScheduleTick(now + ProbeThreshold(link));
+        if (link.IsReceiving) return;
+        link.IsReceiving = true;
+        ScheduleTick(now + GetSilenceBeforeProbing(link));
         ScheduleUpdateHeartbeats(now, peer);
-        UpdateLink(now, peer, link, PeerReason.Heard, effects);
+        UpdateLinkAndPeerState(now, peer, link, PeerChangeReason.Heard, effects);
     }
 
     /// <summary>Schedules an immediate heartbeat on every link to report a change, delayed only if the previous heartbeat was very recent.</summary>
@@ -150,35 +150,35 @@ public sealed partial class LinkLayer
     {
         foreach (var link in peer.Links)
         {
-            link.ForceHeartbeatBy(Later(now, link.LastHeartbeat + _updateInterval));
-            ScheduleTick(link.NextHeartbeat);
+            link.ForceHeartbeatBy(Later(now, link.LastHeartbeatAt + _updateInterval));
+            ScheduleTick(link.NextHeartbeatAt);
         }
     }
 
-    private void MarkAllLinksDown(Instant now, Peer peer, PeerReason reason, ILinkEffects effects)
+    private void MarkAllLinksDown(Instant now, Peer peer, PeerChangeReason reason, ILinkEffects effects)
     {
         foreach (var link in peer.Links)
         {
             EndProbes(link);
-            link.Hears = link.HeardByPeer = false;
+            link.IsReceiving = link.IsPeerReceiving = false;
             link.ForceHeartbeatBy(now);
             SetLinkState(now, peer, link, effects);
         }
-        peer.HintAt = null;
-        UpdatePeer(now, peer, reason, effects);
+        peer.CrashHintAt = null;
+        UpdatePeerState(now, peer, reason, effects);
         ScheduleTick(now);
     }
 
-    private void UpdateLink(Instant now, Peer peer, PeerLink link, PeerReason reason, ILinkEffects effects)
+    private void UpdateLinkAndPeerState(Instant now, Peer peer, PeerLink link, PeerChangeReason reason, ILinkEffects effects)
     {
         SetLinkState(now, peer, link, effects);
         ScheduleUpdateHeartbeats(now, peer);
-        UpdatePeer(now, peer, reason, effects);
+        UpdatePeerState(now, peer, reason, effects);
     }
 
     private void SetLinkState(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
-        var state = (link.Hears, link.HeardByPeer) switch
+        var state = (link.IsReceiving, link.IsPeerReceiving) switch
         {
             (true, true) => LinkState.Up,
             (false, false) => LinkState.Down,
@@ -186,23 +186,23 @@ public sealed partial class LinkLayer
         };
         if (state == link.State) return;
         link.State = state;
-        if (state == LinkState.Up) link.Path.Start(now);
-        else link.Path.Stop();
-        ScheduleTick(link.Path.NextDeadline);
+        if (state == LinkState.Up) link.MtuSearch.Start(now);
+        else link.MtuSearch.Stop();
+        ScheduleTick(link.MtuSearch.NextDeadline);
         effects.LinkChanged(peer.Node, link.Id, state);
     }
 
-    private void UpdatePeer(Instant now, Peer peer, PeerReason reason, ILinkEffects effects)
+    private void UpdatePeerState(Instant now, Peer peer, PeerChangeReason reason, ILinkEffects effects)
     {
-        var state = StateOf(peer);
-        var incarnation = SessionOf(peer).Incarnation;
+        var state = ComputePeerState(peer);
+        var incarnation = GetRequiredSession(peer).Incarnation;
         var changed = state != peer.State;
         peer.State = state;
-        if (state == PeerState.Dead) ForgetHeardLinks(now, peer, effects);
-        Reroute(effects);
+        if (state == PeerState.Dead) ClearPeerReceivingLinks(now, peer, effects);
+        RecomputeRoutes(effects);
         if (!changed) return;
         effects.PeerChanged(peer.Node, incarnation, state, reason);
-        var reachable = state == PeerState.Reachable ? _reachable | peer.Set : _reachable - peer.Set;
+        var reachable = state == PeerState.Reachable ? _reachable | peer.SingletonSet : _reachable - peer.SingletonSet;
         if (reachable == _reachable) return;
         _reachable = reachable;
         foreach (var each in _peers)
@@ -210,45 +210,45 @@ public sealed partial class LinkLayer
     }
 
     /// <summary>Discards a dead peer's last report of the links on which it receives from this node, because that report is stale.</summary>
-    private void ForgetHeardLinks(Instant now, Peer peer, ILinkEffects effects)
+    private void ClearPeerReceivingLinks(Instant now, Peer peer, ILinkEffects effects)
     {
         foreach (var link in peer.Links)
         {
-            link.HeardByPeer = false;
+            link.IsPeerReceiving = false;
             SetLinkState(now, peer, link, effects);
         }
     }
 
-    private static PeerState StateOf(Peer peer)
+    private static PeerState ComputePeerState(Peer peer)
     {
-        if (!peer.HearsAny) return PeerState.Dead;
+        if (!peer.IsReceivingOnAnyLink) return PeerState.Dead;
         foreach (var link in peer.Links)
             if (link.State == LinkState.Up) return PeerState.Reachable;
         return PeerState.OneWay;
     }
 
-    private void SendReport(Instant now, Peer peer, PeerLink link, BodyKind kind, uint echo, ILinkEffects effects)
+    private void SendConnectivityReport(Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, uint echo, ILinkEffects effects)
     {
-        var session = SessionOf(peer);
-        var target = new BodyTarget(peer.Node, session.Incarnation.Short, link.Id);
+        var session = GetRequiredSession(peer);
+        var target = new DatagramDestination(peer.Node, session.Incarnation.ShortId, link.Id);
         var held = (now - link.PeerTimestampReceivedAt).TotalMicroseconds;
-        if (held > EchoHeldMicrosecondsMax) echo = 0;
+        if (held > EchoDelayMicrosecondsMax) echo = 0;
         var report = new ConnectivityReport(
-            ++link.Sequence, _neighbours.Contains(peer.Position), peer.HeardLinks, _reachable, ToTimestamp(now), echo, echo == 0 ? 0 : (uint)held);
-        var bytes = BodyTarget.Bytes + (session.UsesNodeIds ? report.BytesWithIds : ConnectivityReport.Bytes);
-        var body = BeginSealed(now, link.Id, peer.Set, session.UsesNodeIds ? ToKindWithIds(kind) : kind, bytes, effects, out var datagram);
+            ++link.LastReportSequence, _neighbours.Contains(peer.Position), peer.ReceivingLinksMask, _reachable, ToTimestamp(now), echo, echo == 0 ? 0 : (uint)held);
+        var bytes = DatagramDestination.Bytes + (session.UsesNodeIds ? report.BytesWithIds : ConnectivityReport.Bytes);
+        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, session.UsesNodeIds ? ToKindWithIds(kind) : kind, bytes, effects, out var datagram);
         target.Write(body);
-        if (session.UsesNodeIds) report.WriteWithIds(body[BodyTarget.Bytes..], _options.Nodes);
-        else report.Write(body[BodyTarget.Bytes..]);
-        EndSealed(link.Id, datagram);
+        if (session.UsesNodeIds) report.WriteWithIds(body[DatagramDestination.Bytes..], _options.Nodes);
+        else report.Write(body[DatagramDestination.Bytes..]);
+        EndEncryptedDatagram(link.Id, datagram);
         _hasQueuedControl = true;
     }
 
-    private static BodyKind ToKindWithIds(BodyKind report) => report switch
+    private static DatagramBodyKind ToKindWithIds(DatagramBodyKind report) => report switch
     {
-        BodyKind.Heartbeat => BodyKind.HeartbeatWithIds,
-        BodyKind.Probe => BodyKind.ProbeWithIds,
-        BodyKind.ProbeReply => BodyKind.ProbeReplyWithIds,
+        DatagramBodyKind.Heartbeat => DatagramBodyKind.HeartbeatWithIds,
+        DatagramBodyKind.Probe => DatagramBodyKind.ProbeWithIds,
+        DatagramBodyKind.ProbeReply => DatagramBodyKind.ProbeReplyWithIds,
         _ => throw new UnreachableException($"{report} is not a connectivity report"),
     };
 
@@ -257,7 +257,7 @@ public sealed partial class LinkLayer
     {
         var set = NodeSet.Empty;
         foreach (var peer in _peers)
-            if (peer.Session is { HasLeft: false }) set |= peer.Set;
+            if (peer.Session is { HasLeft: false }) set |= peer.SingletonSet;
         return set;
     }
 }

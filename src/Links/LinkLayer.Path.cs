@@ -7,43 +7,43 @@ public sealed partial class LinkLayer
 {
     private static readonly TimeSpan MtuVerifyIntervalMax = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan PathReplyTimeoutMin = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MtuProbeTimeoutMin = TimeSpan.FromMilliseconds(50);
 
     private void ProbePathMtuIfDue(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
         if (link.State != LinkState.Up) return;
-        var replyTimeout = _heartbeatInterval > PathReplyTimeoutMin ? _heartbeatInterval : PathReplyTimeoutMin;
+        var replyTimeout = _heartbeatInterval > MtuProbeTimeoutMin ? _heartbeatInterval : MtuProbeTimeoutMin;
         if (link.Rtt is { } rtt && rtt * 2 > replyTimeout) replyTimeout = rtt * 2;
-        var size = link.Path.NextProbe(now, link.LastHeard ?? now, replyTimeout, out var hasShrunk);
-        if (hasShrunk) Reroute(effects);
-        if (size != 0) SendPathProbe(now, peer, link, size, effects);
-        ScheduleTick(link.Path.NextDeadline);
+        var size = link.MtuSearch.TakeDueProbeSize(now, link.LastReceivedAt ?? now, replyTimeout, out var hasShrunk);
+        if (hasShrunk) RecomputeRoutes(effects);
+        if (size != 0) SendMtuProbe(now, peer, link, size, effects);
+        ScheduleTick(link.MtuSearch.NextDeadline);
     }
 
-    private void SendPathProbe(Instant now, Peer peer, PeerLink link, int size, ILinkEffects effects)
+    private void SendMtuProbe(Instant now, Peer peer, PeerLink link, int size, ILinkEffects effects)
     {
-        var body = BeginSealed(now, link.Id, peer.Set, BodyKind.PathProbe, size - WireHeader.Overhead - 1, effects, out var datagram);
-        new BodyTarget(peer.Node, SessionOf(peer).Incarnation.Short, link.Id).Write(body);
-        body[BodyTarget.Bytes..].Clear();
-        EndSealed(link.Id, datagram);
+        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, DatagramBodyKind.PathProbe, size - WireHeader.HeaderAndTagBytes - 1, effects, out var datagram);
+        new DatagramDestination(peer.Node, GetRequiredSession(peer).Incarnation.ShortId, link.Id).Write(body);
+        body[DatagramDestination.Bytes..].Clear();
+        EndEncryptedDatagram(link.Id, datagram);
         _hasQueuedControl = true;
     }
 
-    private void OnPathProbe(Instant now, Peer peer, PeerLink link, int datagramBytes, ILinkEffects effects)
+    private void OnMtuProbe(Instant now, Peer peer, PeerLink link, int datagramBytes, ILinkEffects effects)
     {
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
-        var body = BeginSealed(now, link.Id, peer.Set, BodyKind.PathReply, BodyTarget.Bytes + sizeof(ushort), effects, out var datagram);
-        new BodyTarget(peer.Node, SessionOf(peer).Incarnation.Short, link.Id).Write(body);
-        BinaryPrimitives.WriteUInt16LittleEndian(body[BodyTarget.Bytes..], (ushort)datagramBytes);
-        EndSealed(link.Id, datagram);
+        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, DatagramBodyKind.PathReply, DatagramDestination.Bytes + sizeof(ushort), effects, out var datagram);
+        new DatagramDestination(peer.Node, GetRequiredSession(peer).Incarnation.ShortId, link.Id).Write(body);
+        BinaryPrimitives.WriteUInt16LittleEndian(body[DatagramDestination.Bytes..], (ushort)datagramBytes);
+        EndEncryptedDatagram(link.Id, datagram);
         _hasQueuedControl = true;
     }
 
-    private void OnPathReply(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    private void OnMtuProbeReply(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        if (rest.Length != sizeof(ushort)) { Drop(DropReason.Malformed); return; }
+        if (rest.Length != sizeof(ushort)) { CountDrop(DropReason.Malformed); return; }
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
-        if (link.Path.OnReply(now, BinaryPrimitives.ReadUInt16LittleEndian(rest))) Reroute(effects);
-        ScheduleTick(link.Path.NextDeadline);
+        if (link.MtuSearch.OnReply(now, BinaryPrimitives.ReadUInt16LittleEndian(rest))) RecomputeRoutes(effects);
+        ScheduleTick(link.MtuSearch.NextDeadline);
     }
 }

@@ -4,16 +4,16 @@ namespace Membership.Links;
 public sealed partial class LinkLayer
 {
     /// <summary>Checks a datagram's header, session, replay counter and tag, and decrypts it. The only protocol state that changes is the replay window.</summary>
-    private bool TryOpen(LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, out Peer peer, out WireHeader header, out ReadOnlySpan<byte> body, out DropReason reason)
+    private bool TryDecryptDatagram(LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, out Peer peer, out WireHeader header, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         peer = _peers.Length > 0 ? _peers[0] : null!; // not used before the sender is known
         header = default;
         body = default;
         reason = DropReason.TooShort;
-        if (datagram.Length <= WireHeader.Overhead) return false;
+        if (datagram.Length <= WireHeader.HeaderAndTagBytes) return false;
         header = WireHeader.Read(datagram);
         reason = DropReason.UnknownVersion;
-        if (header.Version != WireHeader.CurrentVersion || header.Class > WireClass.Sealed) return false;
+        if (header.Version != WireHeader.HeaderFormatVersion || header.Class > DatagramClass.Sealed) return false;
         reason = DropReason.BadLength;
         if (header.Length != datagram.Length || datagram.Length > _options.DatagramBytesMax) return false;
         reason = DropReason.UnknownSender;
@@ -25,104 +25,104 @@ public sealed partial class LinkLayer
         peer = sender;
         reason = DropReason.UnknownKey;
         if (!_keys.TryGetSlot(header.KeyId, out var slot)) return false;
-        return header.Class == WireClass.Handshake
-            ? TryOpenHandshake(slot, header, datagram, out body, out reason)
-            : TryOpenSealed(slot, peer, header, datagram, out body, out reason);
+        return header.Class == DatagramClass.Handshake
+            ? TryDecryptHandshake(slot, header, datagram, out body, out reason)
+            : TryDecryptSessionTraffic(slot, peer, header, datagram, out body, out reason);
     }
 
-    private bool TryOpenHandshake(int slot, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
+    private bool TryDecryptHandshake(int slot, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         reason = DropReason.BadTag;
-        return TryOpenWith(_keys.HandshakeCipher(slot), header, datagram, out body);
+        return TryDecryptWithCipher(_keys.GetHandshakeCipher(slot), header, datagram, out body);
     }
 
-    private bool TryOpenSealed(int slot, Peer peer, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
+    private bool TryDecryptSessionTraffic(int slot, Peer peer, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         body = default;
         reason = DropReason.StaleSession;
-        if (peer.Session is not { HasLeft: false } session || session.Incarnation.Short != header.ShortIncarnation) return false;
+        if (peer.Session is not { HasLeft: false } session || session.Incarnation.ShortId != header.ShortIncarnation) return false;
         reason = DropReason.Replay;
-        var window = session.Window(header.Link);
-        if (window.IsStale(header.Counter)) return false;
+        var window = session.GetReplayWindow(header.Link);
+        if (window.IsDuplicateOrTooOld(header.Counter)) return false;
         reason = DropReason.BadTag;
-        if (!TryOpenWith(session.Cipher(slot, header.Link), header, datagram, out body)) return false;
-        window.Accept(header.Counter);
+        if (!TryDecryptWithCipher(session.GetCipher(slot, header.Link), header, datagram, out body)) return false;
+        window.MarkSeen(header.Counter);
         return true;
     }
 
-    private bool TryOpenWith(ICipher cipher, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body)
+    private bool TryDecryptWithCipher(ICipher cipher, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body)
     {
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
-        var opened = _plaintext.AsSpan(0, datagram.Length - WireHeader.Overhead);
+        var opened = _plaintext.AsSpan(0, datagram.Length - WireHeader.HeaderAndTagBytes);
         body = opened;
         return cipher.TryOpen(nonce, datagram[..WireHeader.Bytes], datagram[WireHeader.Bytes..], opened);
     }
 
-    private void OnSealed(Instant now, Peer peer, PeerLink link, int datagramBytes, ReadOnlySpan<byte> body, ILinkEffects effects)
+    private void OnDecryptedBody(Instant now, Peer peer, PeerLink link, int datagramBytes, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        var kind = (BodyKind)body[0];
+        var kind = (DatagramBodyKind)body[0];
         var rest = body[1..];
-        if (IsTargeted(kind))
+        if (HasTargetField(kind))
         {
-            if (rest.Length < BodyTarget.Bytes) { Drop(DropReason.Malformed); return; }
-            if (BodyTarget.Read(rest) != new BodyTarget(_options.Self, _incarnation.Short, link.Id)) { Drop(DropReason.WrongTarget); return; }
-            rest = rest[BodyTarget.Bytes..];
+            if (rest.Length < DatagramDestination.Bytes) { CountDrop(DropReason.Malformed); return; }
+            if (DatagramDestination.Read(rest) != new DatagramDestination(_options.Self, _incarnation.ShortId, link.Id)) { CountDrop(DropReason.WrongTarget); return; }
+            rest = rest[DatagramDestination.Bytes..];
         }
         switch (kind)
         {
-            case BodyKind.Heartbeat:
-            case BodyKind.Probe:
-            case BodyKind.ProbeReply:
-            case BodyKind.HeartbeatWithIds:
-            case BodyKind.ProbeWithIds:
-            case BodyKind.ProbeReplyWithIds: OnReport(now, peer, link, kind, rest, effects); break;
-            case BodyKind.PathProbe: OnPathProbe(now, peer, link, datagramBytes, effects); break;
-            case BodyKind.PathReply: OnPathReply(now, peer, link, rest, effects); break;
-            case BodyKind.Suspicion:
-            case BodyKind.SuspicionWithIds: OnPeerSuspicion(now, peer, link, kind, rest, effects); break;
-            case BodyKind.Leaving: OnLeaving(now, peer, rest, effects); break;
-            case BodyKind.Frame:
-            case BodyKind.TargetedFrame: OnFrame(now, peer, link, rest, effects); break;
-            case BodyKind.Fragment:
-            case BodyKind.TargetedFragment: OnFragment(now, peer, link, rest, effects); break;
-            default: Drop(DropReason.Malformed); break;
+            case DatagramBodyKind.Heartbeat:
+            case DatagramBodyKind.Probe:
+            case DatagramBodyKind.ProbeReply:
+            case DatagramBodyKind.HeartbeatWithIds:
+            case DatagramBodyKind.ProbeWithIds:
+            case DatagramBodyKind.ProbeReplyWithIds: OnConnectivityReport(now, peer, link, kind, rest, effects); break;
+            case DatagramBodyKind.PathProbe: OnMtuProbe(now, peer, link, datagramBytes, effects); break;
+            case DatagramBodyKind.PathReply: OnMtuProbeReply(now, peer, link, rest, effects); break;
+            case DatagramBodyKind.Suspicion:
+            case DatagramBodyKind.SuspicionWithIds: OnPeerSuspicion(now, peer, link, kind, rest, effects); break;
+            case DatagramBodyKind.Leaving: OnPeerLeaving(now, peer, rest, effects); break;
+            case DatagramBodyKind.Frame:
+            case DatagramBodyKind.TargetedFrame: OnFrame(now, peer, link, rest, effects); break;
+            case DatagramBodyKind.Fragment:
+            case DatagramBodyKind.TargetedFragment: OnFragment(now, peer, link, rest, effects); break;
+            default: CountDrop(DropReason.Malformed); break;
         }
     }
 
-    private static bool IsTargeted(BodyKind kind) => kind is BodyKind.Heartbeat or BodyKind.Probe or BodyKind.ProbeReply
-        or BodyKind.HeartbeatWithIds or BodyKind.ProbeWithIds or BodyKind.ProbeReplyWithIds
-        or BodyKind.PathProbe or BodyKind.PathReply or BodyKind.TargetedFrame or BodyKind.TargetedFragment;
+    private static bool HasTargetField(DatagramBodyKind kind) => kind is DatagramBodyKind.Heartbeat or DatagramBodyKind.Probe or DatagramBodyKind.ProbeReply
+        or DatagramBodyKind.HeartbeatWithIds or DatagramBodyKind.ProbeWithIds or DatagramBodyKind.ProbeReplyWithIds
+        or DatagramBodyKind.PathProbe or DatagramBodyKind.PathReply or DatagramBodyKind.TargetedFrame or DatagramBodyKind.TargetedFragment;
 
     private void OnFrame(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
-        effects.Receive(peer.Node, SessionOf(peer).Incarnation, frame);
+        effects.FrameReceived(peer.Node, GetRequiredSession(peer).Incarnation, frame);
     }
 
     private void OnFragment(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        if (rest.Length < FragmentHeader.Bytes) { Drop(DropReason.Malformed); return; }
+        if (rest.Length < FragmentHeader.Bytes) { CountDrop(DropReason.Malformed); return; }
         var fragment = rest[FragmentHeader.Bytes..];
-        if (!FragmentHeader.TryRead(rest, fragment.Length, out var header)) { Drop(DropReason.BadFragment); return; }
+        if (!FragmentHeader.TryRead(rest, fragment.Length, out var header)) { CountDrop(DropReason.BadFragment); return; }
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
-        switch (peer.Fragments.Add(header, fragment, out var frame))
+        switch (peer.Reassembler.Add(header, fragment, out var frame))
         {
-            case Reassembly.Outcome.Complete: effects.Receive(peer.Node, SessionOf(peer).Incarnation, frame); break;
-            case Reassembly.Outcome.Rejected: Drop(DropReason.BadFragment); break;
+            case FragmentReassembler.Outcome.Complete: effects.FrameReceived(peer.Node, GetRequiredSession(peer).Incarnation, frame); break;
+            case FragmentReassembler.Outcome.Rejected: CountDrop(DropReason.BadFragment); break;
             default: break;
         }
     }
 
-    private void OnLeaving(Instant now, Peer peer, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    private void OnPeerLeaving(Instant now, Peer peer, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
-        if (rest.Length != 0) { Drop(DropReason.Malformed); return; }
-        SessionOf(peer).HasLeft = true;
-        MarkAllLinksDown(now, peer, PeerReason.Left, effects);
+        if (rest.Length != 0) { CountDrop(DropReason.Malformed); return; }
+        GetRequiredSession(peer).HasLeft = true;
+        MarkAllLinksDown(now, peer, PeerChangeReason.Left, effects);
     }
 
     /// <summary>Returns the session of a peer that must have one, for example because its datagram was just decrypted.</summary>
-    private static Session SessionOf(Peer peer)
+    private static PeerSession GetRequiredSession(Peer peer)
     {
         Invariant.Holds(peer.Session is not null, "LINKS-3", $"node {peer.Node}");
         return peer.Session;

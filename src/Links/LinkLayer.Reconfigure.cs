@@ -4,7 +4,7 @@ namespace Membership.Links;
 public sealed partial class LinkLayer
 {
     /// <summary>Sessions ended by a reconfiguration or by a new incarnation of the peer, with their keys erased. If such an incarnation returns, its replay windows are reused; otherwise all its earlier datagrams could be replayed.</summary>
-    private readonly List<Session> _endedSessions = [];
+    private readonly List<PeerSession> _endedSessions = [];
 
     /// <summary>The maximum number of ended sessions to retain. The oldest is evicted first.</summary>
     private const int EndedSessionsMax = 256;
@@ -17,13 +17,13 @@ public sealed partial class LinkLayer
         var next = _options with
         {
             Nodes = options.Nodes,
-            LinkDown = options.LinkDown,
-            NonNeighbourHeartbeat = options.NonNeighbourHeartbeat,
+            LinkDownTimeout = options.LinkDownTimeout,
+            NonNeighbourHeartbeatInterval = options.NonNeighbourHeartbeatInterval,
             ConfigurationDigest = options.ConfigurationDigest,
             RingDigest = options.RingDigest,
         };
         CheckOptions(next);
-        var self = next.Nodes.Position(next.Self);
+        var self = next.Nodes.GetPosition(next.Self);
         if (_hasLeft) return;
         Flush(effects);
         var hasNewNodes = !next.Nodes.HasSameNodes(_options.Nodes);
@@ -38,7 +38,7 @@ public sealed partial class LinkLayer
         if (hasNewNodes) RemapNodes(next.Nodes, self);
         _options = next;
         ComputeIntervals();
-        Reroute(effects);
+        RecomputeRoutes(effects);
         AnnounceReconfiguration(now, hasNewNodes);
         OnTick(now, effects);
     }
@@ -46,13 +46,13 @@ public sealed partial class LinkLayer
     private void EndSession(Instant now, Peer peer, ILinkEffects effects)
     {
         if (peer.Session is not { } session) return;
-        MarkAllLinksDown(now, peer, PeerReason.Reconfigured, effects);
+        MarkAllLinksDown(now, peer, PeerChangeReason.Reconfigured, effects);
         RetainEndedSession(session);
         peer.Session = null;
-        peer.Row = null;
+        peer.ReportedReachableNodes = null;
     }
 
-    private void RetainEndedSession(Session session)
+    private void RetainEndedSession(PeerSession session)
     {
         session.Dispose();
         if (_endedSessions.Count == EndedSessionsMax) _endedSessions.RemoveAt(0);
@@ -60,7 +60,7 @@ public sealed partial class LinkLayer
     }
 
     /// <summary>Resumes and returns the retained session of an incarnation, or returns null if there is none.</summary>
-    private Session? TryResumeSession(NodeId node, IncarnationId incarnation)
+    private PeerSession? TryResumeSession(NodeId node, IncarnationId incarnation)
     {
         var index = _endedSessions.FindIndex(session => session.BelongsTo(node, incarnation));
         if (index < 0) return null;
@@ -79,19 +79,19 @@ public sealed partial class LinkLayer
         {
             if (!nodes.TryGetPosition(peer.Node, out var position)) continue;
             peer.Position = position;
-            if (peer.Row is { } row) peer.Row = nodes.Translate(row, old);
+            if (peer.ReportedReachableNodes is { } row) peer.ReportedReachableNodes = nodes.TranslateSetFrom(row, old);
             table[position] = peer;
         }
 
         for (var position = 0; position < table.Length; position++)
             if (position != self) table[position] ??= new Peer(position, nodes[position], _options);
-        _self = self;
+        _selfPosition = self;
         _peersByPosition = table;
         _peers = [.. table.OfType<Peer>()];
-        _reachable = nodes.Translate(_reachable, old);
+        _reachable = nodes.TranslateSetFrom(_reachable, old);
 
         // New nodes are monitored as ring neighbours until the next view determines the actual neighbours.
-        _neighbours = nodes.Translate(_neighbours, old) | (nodes.All - nodes.Translate(old.All, old));
+        _neighbours = nodes.TranslateSetFrom(_neighbours, old) | (nodes.All - nodes.TranslateSetFrom(old.All, old));
     }
 
     /// <summary>Schedules an immediate heartbeat to every peer. If the node list changed, also probes every peer for a fresh report, because earlier reports were stripped of nodes unknown at the time.</summary>
@@ -102,7 +102,7 @@ public sealed partial class LinkLayer
             foreach (var link in peer.Links)
             {
                 link.ForceHeartbeatBy(now);
-                if (hasNewNodes && link.Hears) BeginProbes(now, peer, link, TimeoutStart(link, now), isBurst: true);
+                if (hasNewNodes && link.IsReceiving) BeginProbes(now, peer, link, GetLinkDownTimerStart(link, now), isBurst: true);
             }
         }
 

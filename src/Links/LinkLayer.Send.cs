@@ -6,13 +6,13 @@ namespace Membership.Links;
 public sealed partial class LinkLayer
 {
     /// <summary>The maximum overhead per frame in bytes: header, tag, kind and target.</summary>
-    private const int FrameOverhead = WireHeader.Overhead + 1 + BodyTarget.Bytes;
+    private const int FrameOverhead = WireHeader.HeaderAndTagBytes + 1 + DatagramDestination.Bytes;
 
     /// <summary>The maximum overhead per fragment in bytes.</summary>
     private const int FragmentOverhead = FrameOverhead + FragmentHeader.Bytes;
 
     /// <summary>The smallest datagram size with which the largest frame still fits in 64 fragments.</summary>
-    private const int SmallestPathBytes = (FragmentedFrameBytesMax / FragmentHeader.CountMax) + FragmentOverhead;
+    private const int SupportedPathMtuMin = (FragmentedFrameBytesMax / FragmentHeader.FragmentsPerFrameMax) + FragmentOverhead;
 
     private readonly ICipher[] _sendCiphers;
     private readonly ulong[] _sendCounters;
@@ -20,7 +20,7 @@ public sealed partial class LinkLayer
     private readonly LinkId[] _linkOrder;
     private bool _hasQueuedControl;
     private uint _roundRobinCounter;
-    private uint _fragmentedFrames;
+    private uint _fragmentedFrameCounter;
 
     /// <summary>The smallest path MTU among the routes in use. A datagram of this size reaches every peer without fragmentation.</summary>
     private int _routedMtuMin;
@@ -30,17 +30,17 @@ public sealed partial class LinkLayer
     /// <exception cref="ArgumentException">The frame is longer than <see cref="FragmentedFrameBytesMax"/>.</exception>
     public void Send(Instant now, NodeSet targets, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
-        CheckFrame(frame.Length);
+        CheckFrameSize(frame.Length);
         if (_hasLeft) return;
-        Span<ulong> perLink = stackalloc ulong[LinkId.Max];
+        Span<ulong> perLink = stackalloc ulong[LinkId.LinksPerNodeMax];
         perLink.Clear();
-        SplitByLink(targets & _options.Nodes.All.Without(_self), perLink);
+        GroupTargetsByLink(targets & _options.Nodes.All.Without(_selfPosition), perLink);
         foreach (var link in _linkOrder)
         {
             var set = new NodeSet(perLink[link.Index]);
             if (set.IsEmpty) continue;
-            var needFragments = frame.Length + FrameOverhead <= _routedMtuMin ? NodeSet.Empty : PeersNeedingFragments(set, link, frame.Length + WireHeader.Overhead + 1);
-            if (!(set - needFragments).IsEmpty) SendToSet(now, link, set - needFragments, BodyKind.Frame, frame, effects);
+            var needFragments = frame.Length + FrameOverhead <= _routedMtuMin ? NodeSet.Empty : PeersNeedingFragments(set, link, frame.Length + WireHeader.HeaderAndTagBytes + 1);
+            if (!(set - needFragments).IsEmpty) SendToNodes(now, link, set - needFragments, DatagramBodyKind.Frame, frame, effects);
             if (!needFragments.IsEmpty) SendFragments(now, link, needFragments, target: null, frame, effects);
         }
     }
@@ -49,22 +49,22 @@ public sealed partial class LinkLayer
     /// <exception cref="ArgumentException">The frame is longer than <see cref="FragmentedFrameBytesMax"/>.</exception>
     public void SendTo(Instant now, NodeId target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
-        CheckFrame(frame.Length);
+        CheckFrameSize(frame.Length);
         if (_hasLeft || !_options.Nodes.TryGetPosition(target, out var position) || _peersByPosition[position] is not { Session: { } session } peer) return;
-        Span<ulong> perLink = stackalloc ulong[LinkId.Max];
+        Span<ulong> perLink = stackalloc ulong[LinkId.LinksPerNodeMax];
         perLink.Clear();
-        SplitByLink(peer.Set, perLink);
+        GroupTargetsByLink(peer.SingletonSet, perLink);
         foreach (var link in _linkOrder)
         {
             if (perLink[link.Index] == 0) continue;
-            var bound = new BodyTarget(peer.Node, session.Incarnation.Short, link);
-            if (peer.Links[link.Index].Path.Bytes < frame.Length + FrameOverhead) SendFragments(now, link, peer.Set, bound, frame, effects);
+            var bound = new DatagramDestination(peer.Node, session.Incarnation.ShortId, link);
+            if (peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes < frame.Length + FrameOverhead) SendFragments(now, link, peer.SingletonSet, bound, frame, effects);
             else
             {
-                var body = BeginSealed(now, link, peer.Set, BodyKind.TargetedFrame, BodyTarget.Bytes + frame.Length, effects, out var datagram);
+                var body = BeginEncryptedDatagram(now, link, peer.SingletonSet, DatagramBodyKind.TargetedFrame, DatagramDestination.Bytes + frame.Length, effects, out var datagram);
                 bound.Write(body);
-                frame.CopyTo(body[BodyTarget.Bytes..]);
-                EndSealed(link, datagram);
+                frame.CopyTo(body[DatagramDestination.Bytes..]);
+                EndEncryptedDatagram(link, datagram);
             }
         }
     }
@@ -76,7 +76,7 @@ public sealed partial class LinkLayer
         _hasQueuedControl = false;
     }
 
-    private void FlushControl(ILinkEffects effects)
+    private void FlushControlDatagrams(ILinkEffects effects)
     {
         if (_hasQueuedControl) Flush(effects);
     }
@@ -89,24 +89,24 @@ public sealed partial class LinkLayer
         batch.Clear();
     }
 
-    private static void CheckFrame(int bytes)
+    private static void CheckFrameSize(int bytes)
     {
         if (bytes > FragmentedFrameBytesMax) throw new ArgumentException($"a frame must be at most {FragmentedFrameBytesMax} bytes long, not {bytes}", nameof(bytes));
     }
 
     /// <summary>Adds each target to the target set of every link that the link policy selects for it.</summary>
-    private void SplitByLink(NodeSet targets, Span<ulong> perLink)
+    private void GroupTargetsByLink(NodeSet targets, Span<ulong> perLink)
     {
         _roundRobinCounter++;
         foreach (var position in targets)
         {
-            if (_peersByPosition[position] is not { Routes: not 0 } peer) continue;
+            if (_peersByPosition[position] is not { RouteLinksMask: not 0 } peer) continue;
             switch (_options.Policy)
             {
-                case LinkPolicy.Passive: perLink[peer.BestLink.Index] |= peer.Set.Bits; break;
-                case LinkPolicy.RoundRobin: perLink[NextRoundRobinLink(peer.Routes)] |= peer.Set.Bits; break;
+                case LinkPolicy.Passive: perLink[peer.BestLink.Index] |= peer.SingletonSet.Bits; break;
+                case LinkPolicy.RoundRobin: perLink[NextRoundRobinLink(peer.RouteLinksMask)] |= peer.SingletonSet.Bits; break;
                 default:
-                    for (uint rest = peer.Routes; rest != 0; rest &= rest - 1) perLink[BitOperations.TrailingZeroCount(rest)] |= peer.Set.Bits;
+                    for (uint rest = peer.RouteLinksMask; rest != 0; rest &= rest - 1) perLink[BitOperations.TrailingZeroCount(rest)] |= peer.SingletonSet.Bits;
                     break;
             }
         }
@@ -123,67 +123,67 @@ public sealed partial class LinkLayer
     {
         var needFragments = NodeSet.Empty;
         foreach (var position in set)
-            if (_peersByPosition[position] is { } peer && peer.Links[link.Index].Path.Bytes < datagramBytes) needFragments |= peer.Set;
+            if (_peersByPosition[position] is { } peer && peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes < datagramBytes) needFragments |= peer.SingletonSet;
         return needFragments;
     }
 
-    private void SendToSet(Instant now, LinkId link, NodeSet set, BodyKind kind, ReadOnlySpan<byte> payload, ILinkEffects effects)
+    private void SendToNodes(Instant now, LinkId link, NodeSet set, DatagramBodyKind kind, ReadOnlySpan<byte> payload, ILinkEffects effects)
     {
         if (set.IsEmpty) return;
-        var body = BeginSealed(now, link, set, kind, payload.Length, effects, out var datagram);
+        var body = BeginEncryptedDatagram(now, link, set, kind, payload.Length, effects, out var datagram);
         payload.CopyTo(body);
-        EndSealed(link, datagram);
+        EndEncryptedDatagram(link, datagram);
     }
 
-    private void SendFragments(Instant now, LinkId link, NodeSet set, BodyTarget? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
+    private void SendFragments(Instant now, LinkId link, NodeSet set, DatagramDestination? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
         var path = _options.DatagramBytesMax;
         foreach (var position in set)
-            if (_peersByPosition[position] is { } peer) path = Math.Min(path, peer.Links[link.Index].Path.Bytes);
+            if (_peersByPosition[position] is { } peer) path = Math.Min(path, peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes);
         var fragmentBytes = Math.Min(path - FragmentOverhead, frame.Length);
         var count = (frame.Length + fragmentBytes - 1) / fragmentBytes;
-        Invariant.Holds(count <= FragmentHeader.CountMax, "LINKS-4", $"{frame.Length} bytes in {count} fragments");
-        var number = ++_fragmentedFrames;
+        Invariant.Holds(count <= FragmentHeader.FragmentsPerFrameMax, "LINKS-4", $"{frame.Length} bytes in {count} fragments");
+        var number = ++_fragmentedFrameCounter;
         for (var index = 0; index < count; index++)
         {
             var header = new FragmentHeader(number, (byte)index, (byte)count, frame.Length, fragmentBytes);
             var fragment = frame[header.Offset..Math.Min(frame.Length, header.Offset + fragmentBytes)];
-            var kind = target is null ? BodyKind.Fragment : BodyKind.TargetedFragment;
-            var body = BeginSealed(now, link, set, kind, (target is null ? 0 : BodyTarget.Bytes) + FragmentHeader.Bytes + fragment.Length, effects, out var datagram);
+            var kind = target is null ? DatagramBodyKind.Fragment : DatagramBodyKind.TargetedFragment;
+            var body = BeginEncryptedDatagram(now, link, set, kind, (target is null ? 0 : DatagramDestination.Bytes) + FragmentHeader.Bytes + fragment.Length, effects, out var datagram);
             if (target is { } bound)
             {
                 bound.Write(body);
-                body = body[BodyTarget.Bytes..];
+                body = body[DatagramDestination.Bytes..];
             }
             header.Write(body);
             fragment.CopyTo(body[FragmentHeader.Bytes..]);
-            EndSealed(link, datagram);
+            EndEncryptedDatagram(link, datagram);
         }
     }
 
-    /// <summary>Reserves a datagram in the link's batch and returns the <paramref name="bytes"/> bytes that follow the kind. Fill them, then call <see cref="EndSealed"/>.</summary>
-    private Span<byte> BeginSealed(Instant now, LinkId link, NodeSet set, BodyKind kind, int bytes, ILinkEffects effects, out Span<byte> datagram)
+    /// <summary>Reserves a datagram in the link's batch and returns the <paramref name="bytes"/> bytes that follow the kind. Fill them, then call <see cref="EndEncryptedDatagram"/>.</summary>
+    private Span<byte> BeginEncryptedDatagram(Instant now, LinkId link, NodeSet set, DatagramBodyKind kind, int bytes, ILinkEffects effects, out Span<byte> datagram)
     {
-        datagram = ReserveDatagram(link, set, WireHeader.Overhead + 1 + bytes, effects);
+        datagram = ReserveDatagram(link, set, WireHeader.HeaderAndTagBytes + 1 + bytes, effects);
         RecordSend(now, link, set, datagram.Length);
         datagram[WireHeader.Bytes] = (byte)kind;
         return datagram[(WireHeader.Bytes + 1)..^ICipher.TagBytes];
     }
 
-    private void EndSealed(LinkId link, Span<byte> datagram) =>
-        SealInPlace(link, WireClass.Sealed, ++_sendCounters[link.Index], _sendCiphers[link.Index], datagram);
+    private void EndEncryptedDatagram(LinkId link, Span<byte> datagram) =>
+        EncryptInPlace(link, DatagramClass.Sealed, ++_sendCounters[link.Index], _sendCiphers[link.Index], datagram);
 
     private Span<byte> ReserveDatagram(LinkId link, NodeSet set, int bytes, ILinkEffects effects)
     {
         var batch = _batches[link.Index];
-        if (!batch.Fits(set, bytes)) FlushLink(link, effects);
-        return batch.Add(set, bytes);
+        if (!batch.CanAppend(set, bytes)) FlushLink(link, effects);
+        return batch.ReserveDatagram(set, bytes);
     }
 
-    private void SealInPlace(LinkId link, WireClass wireClass, ulong counter, ICipher cipher, Span<byte> datagram)
+    private void EncryptInPlace(LinkId link, DatagramClass wireClass, ulong counter, ICipher cipher, Span<byte> datagram)
     {
         var header = new WireHeader(
-            WireHeader.CurrentVersion, wireClass, _keys.Id(_keys.ActiveSlot), link, _options.Self, datagram.Length, counter, _incarnation.Short);
+            WireHeader.HeaderFormatVersion, wireClass, _keys.GetKeyId(_keys.ActiveKeySlot), link, _options.Self, datagram.Length, counter, _incarnation.ShortId);
         header.Write(datagram);
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
@@ -197,26 +197,26 @@ public sealed partial class LinkLayer
         {
             if (_peersByPosition[position] is not { } peer) continue;
             var at = peer.Links[link.Index];
-            at.LastSent = now;
-            if (bytes <= _options.DatagramBytesMin || bytes > at.Path.Bytes) continue;
-            at.Path.OnLargeDatagramSent(now, _mtuVerifyInterval);
-            ScheduleTick(at.Path.NextDeadline);
+            at.LastSentAt = now;
+            if (bytes <= _options.DatagramBytesMin || bytes > at.MtuSearch.ConfirmedMtuBytes) continue;
+            at.MtuSearch.OnLargeDatagramSent(now, _mtuVerifyInterval);
+            ScheduleTick(at.MtuSearch.NextDeadline);
         }
     }
 
     /// <summary>Recomputes the routes to every peer. Called whenever a link state or a path MTU changes.</summary>
-    private void Reroute(ILinkEffects effects)
+    private void RecomputeRoutes(ILinkEffects effects)
     {
         var routed = _options.DatagramBytesMax;
         var any = false;
         var limit = _options.DatagramBytesMax;
         foreach (var peer in _peers)
         {
-            peer.Routes = RoutesTo(peer);
-            if (peer.Routes == 0) continue;
+            peer.RouteLinksMask = GetUsableLinksMask(peer);
+            if (peer.RouteLinksMask == 0) continue;
             foreach (var link in _linkOrder)
             {
-                if ((peer.Routes & (1 << link.Index)) == 0) continue;
+                if ((peer.RouteLinksMask & (1 << link.Index)) == 0) continue;
                 peer.BestLink = link;
                 break;
             }
@@ -234,7 +234,7 @@ public sealed partial class LinkLayer
     }
 
     /// <summary>Returns the bitmask of links to use for a peer: those that are up, or else the one-way links. Unknown and dead peers have none.</summary>
-    private static byte RoutesTo(Peer peer)
+    private static byte GetUsableLinksMask(Peer peer)
     {
         if (peer.State is PeerState.Unknown or PeerState.Dead) return 0;
         int up = 0, oneWay = 0;
@@ -248,10 +248,10 @@ public sealed partial class LinkLayer
 
     private int SmallestPathMtu(Peer peer)
     {
-        if (_options.Policy == LinkPolicy.Passive) return peer.Links[peer.BestLink.Index].Path.Bytes;
+        if (_options.Policy == LinkPolicy.Passive) return peer.Links[peer.BestLink.Index].MtuSearch.ConfirmedMtuBytes;
         var narrowest = _options.DatagramBytesMax;
         foreach (var link in peer.Links)
-            if ((peer.Routes & (1 << link.Id.Index)) != 0) narrowest = Math.Min(narrowest, link.Path.Bytes);
+            if ((peer.RouteLinksMask & (1 << link.Id.Index)) != 0) narrowest = Math.Min(narrowest, link.MtuSearch.ConfirmedMtuBytes);
         return narrowest;
     }
 }

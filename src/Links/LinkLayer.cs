@@ -10,17 +10,17 @@ public sealed partial class LinkLayer : IDisposable
     public const int FragmentedFrameBytesMax = 64 * 1024;
 
     /// <summary>The maximum number of timer passes per tick. One peer's failure can make work due for other peers; work left after the last pass waits for the next tick.</summary>
-    private const int TickPassesMax = 4;
+    private const int TimerPassesPerTickMax = 4;
 
     private LinkOptions _options;
     private readonly IncarnationId _incarnation;
-    private readonly ICipherSuite _ciphers;
+    private readonly ICipherSuite _cipherSuite;
     private readonly Random _random;
-    private int _self;
+    private int _selfPosition;
     private Peer?[] _peersByPosition;
     private Peer[] _peers;
-    private readonly long[] _drops = new long[Enum.GetValues<DropReason>().Length];
-    private readonly byte[] _product;
+    private readonly long[] _dropCountsByReason = new long[Enum.GetValues<DropReason>().Length];
+    private readonly byte[] _productVersionBytes;
     private readonly byte[] _plaintext = GC.AllocateArray<byte>(ushort.MaxValue, pinned: true);
     private readonly byte[] _challengeSecret = GC.AllocateArray<byte>(KeyRing.KeyBytes, pinned: true);
     private KeyRing _keys;
@@ -33,19 +33,19 @@ public sealed partial class LinkLayer : IDisposable
         CheckOptions(options);
         _options = options;
         _incarnation = incarnation;
-        _ciphers = ciphers;
+        _cipherSuite = ciphers;
         _random = random;
-        _self = options.Nodes.Position(options.Self);
+        _selfPosition = options.Nodes.GetPosition(options.Self);
         _peersByPosition = new Peer?[options.Nodes.Count];
         for (var position = 0; position < _peersByPosition.Length; position++)
-            if (position != _self) _peersByPosition[position] = new Peer(position, options.Nodes[position], options);
+            if (position != _selfPosition) _peersByPosition[position] = new Peer(position, options.Nodes[position], options);
         _peers = [.. _peersByPosition.OfType<Peer>()];
-        _product = HandshakeBody.EncodeProduct(options.ProductVersion);
+        _productVersionBytes = HandshakeBody.EncodeProductVersion(options.ProductVersion);
         _keys = new KeyRing(options.Keys, options.ClusterName, ciphers);
         _keys.DeriveChallengeSecret(options.Self, incarnation, _challengeSecret);
-        _handshakeCounter = GenerateChallenge().Low;
-        _neighbours = options.Nodes.All.Without(_self);
-        _reachable = NodeSet.Of(_self);
+        _handshakeNonceCounter = GenerateChallenge().Low;
+        _neighbours = options.Nodes.All.Without(_selfPosition);
+        _reachable = NodeSet.FromPosition(_selfPosition);
         ComputeIntervals();
         _linkOrder = OrderLinks(options);
         _sendCiphers = new ICipher[options.LinkCount];
@@ -67,10 +67,10 @@ public sealed partial class LinkLayer : IDisposable
     public int FrameBytesMax { get; private set; }
 
     /// <summary>The nodes with which this node has two-way contact, including itself.</summary>
-    public NodeSet Reachable => _reachable;
+    public NodeSet ReachableNodes => _reachable;
 
     /// <summary>True if any peer with a session supports only wire version 1.</summary>
-    public bool HasOlderPeers => Array.Exists(_peers, static peer => peer.Session is { UsesNodeIds: false });
+    public bool HasWireVersion1Peers => Array.Exists(_peers, static peer => peer.Session is { UsesNodeIds: false });
 
     /// <summary>This node's incarnation id.</summary>
     public IncarnationId Incarnation => _incarnation;
@@ -89,40 +89,40 @@ public sealed partial class LinkLayer : IDisposable
     public void OnDatagram(Instant now, LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, ILinkEffects effects)
     {
         if (_hasLeft) return;
-        if (!TryOpen(link, source, datagram, out var peer, out var header, out var body, out var reason))
+        if (!TryDecryptDatagram(link, source, datagram, out var peer, out var header, out var body, out var reason))
         {
-            Drop(reason);
+            CountDrop(reason);
             if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.KeyMismatchAt = now;   // the source address has been checked against this peer
             return;
         }
 
-        if (header.Class == WireClass.Handshake) OnHandshake(now, peer, peer.Links[link.Index], header, body, effects);
-        else OnSealed(now, peer, peer.Links[link.Index], datagram.Length, body, effects);
-        FlushControl(effects);
+        if (header.Class == DatagramClass.Handshake) OnHandshake(now, peer, peer.Links[link.Index], header, body, effects);
+        else OnDecryptedBody(now, peer, peer.Links[link.Index], datagram.Length, body, effects);
+        FlushControlDatagrams(effects);
     }
 
     /// <summary>Runs the timers that are due. An early or repeated call has no effect.</summary>
     public void OnTick(Instant now, ILinkEffects effects)
     {
         if (now < _nextDue || _hasLeft) return;
-        for (var pass = 0; pass < TickPassesMax && _nextDue <= now; pass++) RunAllTimers(now, effects);
-        FlushControl(effects);
+        for (var pass = 0; pass < TimerPassesPerTickMax && _nextDue <= now; pass++) RunAllTimers(now, effects);
+        FlushControlDatagrams(effects);
     }
 
     /// <summary>Returns true if the link to the peer works in both directions.</summary>
-    public bool IsUp(NodeId peer, LinkId link) =>
+    public bool IsLinkUp(NodeId peer, LinkId link) =>
         _options.Nodes.TryGetPosition(peer, out var position) && _peersByPosition[position] is { } known && known.Links[link.Index].State == LinkState.Up;
 
     /// <summary>Handles an unauthenticated sign that a peer has crashed by starting a burst of probes.</summary>
-    public void OnHint(Instant now, NodeId peer, LinkHint hint, ILinkEffects effects)
+    public void OnCrashHint(Instant now, NodeId peer, CrashHint hint, ILinkEffects effects)
     {
         if (_hasLeft || !_options.Nodes.TryGetPosition(peer, out var position) || _peersByPosition[position] is not { } hinted) return;
-        if (!hinted.HearsAny || hinted.HintAt is not null) return;
-        hinted.HintAt = now;
-        ScheduleTick(HintDeadline(hinted, now));
-        foreach (var link in hinted.Links) BeginProbes(now, hinted, link, TimeoutStart(link, now), isBurst: true);
+        if (!hinted.IsReceivingOnAnyLink || hinted.CrashHintAt is not null) return;
+        hinted.CrashHintAt = now;
+        ScheduleTick(GetCrashHintDeadline(hinted, now));
+        foreach (var link in hinted.Links) BeginProbes(now, hinted, link, GetLinkDownTimerStart(link, now), isBurst: true);
         BroadcastSuspicion(now, hinted, effects);
-        FlushControl(effects);
+        FlushControlDatagrams(effects);
     }
 
     /// <summary>Handles a suspected failure in the upper layer, such as token loss, by probing every peer that has been silent for one heartbeat interval.</summary>
@@ -132,17 +132,17 @@ public sealed partial class LinkLayer : IDisposable
         ProbeQuietPeers(now, now);
         if (_lastSuspicionBroadcast is { } lastBroadcast && now < lastBroadcast + _heartbeatInterval) return;
         _lastSuspicionBroadcast = now;
-        SendSuspicion(now, NodeSet.Empty, _reachable.Without(_self), TimeSpan.Zero, effects);
-        FlushControl(effects);
+        SendSuspicion(now, NodeSet.Empty, _reachable.Without(_selfPosition), TimeSpan.Zero, effects);
+        FlushControlDatagrams(effects);
     }
 
     /// <summary>Handles a stall of this node. Silence before <paramref name="now"/> is disregarded, so every peer gets a full link_down to respond.</summary>
-    public void OnStall(Instant now)
+    public void OnLocalStall(Instant now)
     {
         _lastStallEnd = now;
         foreach (var peer in _peers)
         {
-            peer.HintAt = null;
+            peer.CrashHintAt = null;
             peer.IsSuspicionSent = false;
             foreach (var link in peer.Links)
             {
@@ -158,7 +158,7 @@ public sealed partial class LinkLayer : IDisposable
     {
         var changed = (neighbours - _neighbours) | (_neighbours - neighbours);
         _neighbours = neighbours;
-        foreach (var position in changed & _options.Nodes.All.Without(_self))
+        foreach (var position in changed & _options.Nodes.All.Without(_selfPosition))
         {
             if (_peersByPosition[position] is not { Session: not null } peer) continue;
             foreach (var link in peer.Links) link.ForceHeartbeatBy(now);
@@ -172,7 +172,7 @@ public sealed partial class LinkLayer : IDisposable
         if (_hasLeft) return;
         Flush(effects);
         for (var copy = 0; copy < 2; copy++)
-            foreach (var link in _linkOrder) SendToSet(now, link, PeersWithSession(), BodyKind.Leaving, default, effects);
+            foreach (var link in _linkOrder) SendToNodes(now, link, PeersWithSession(), DatagramBodyKind.Leaving, default, effects);
         Flush(effects);
         _hasLeft = true;
     }
@@ -181,7 +181,7 @@ public sealed partial class LinkLayer : IDisposable
     /// <exception cref="ArgumentException">The keys are invalid (see <see cref="LinkOptions.Keys"/>). Nothing has changed.</exception>
     public void ReplaceKeys(IReadOnlyList<ClusterKey> keys, ILinkEffects effects)
     {
-        var ring = new KeyRing(keys, _options.ClusterName, _ciphers);
+        var ring = new KeyRing(keys, _options.ClusterName, _cipherSuite);
         Flush(effects);
         _keys.Dispose();
         _keys = ring;
@@ -194,16 +194,16 @@ public sealed partial class LinkLayer : IDisposable
     }
 
     /// <summary>Returns the number of datagrams dropped for the given reason.</summary>
-    public long Dropped(DropReason reason) => _drops[(int)reason];
+    public long GetDropCount(DropReason reason) => _dropCountsByReason[(int)reason];
 
     /// <summary>Returns the status of every peer and its links.</summary>
-    public IReadOnlyList<PeerStatus> GetStatus(Instant now) =>
+    public IReadOnlyList<PeerStatus> GetPeerStatuses(Instant now) =>
         [.. _peers.Select(peer => new PeerStatus(
-            peer.Node, peer.Session?.Incarnation ?? default, peer.ProductVersion, peer.State, peer.Row ?? NodeSet.Empty,
+            peer.Node, peer.Session?.Incarnation ?? default, peer.ProductVersion, peer.State, peer.ReportedReachableNodes ?? NodeSet.Empty,
             [.. peer.Links.Select(link => new LinkStatus(
-                link.Id, link.State, link.Hears, link.HeardByPeer, link.Rtt, link.Loss.Value, link.Path.Bytes,
-                link.LastHeard is { } heard ? now - heard : null, link.RoundTrips.Read()))])
-        { WireVersion = peer.WireVersion, ConfigurationDigest = peer.ConfigurationDigest, SinceKeyMismatch = peer.KeyMismatchAt is { } at ? now - at : null })];
+                link.Id, link.State, link.IsReceiving, link.IsPeerReceiving, link.Rtt, link.Loss.LossRate, link.MtuSearch.ConfirmedMtuBytes,
+                link.LastReceivedAt is { } heard ? now - heard : null, link.RttHistogram.TakeSnapshot()))])
+        { WireVersion = peer.WireVersion, ConfigurationDigest = peer.ConfigurationDigest, TimeSinceKeyMismatch = peer.KeyMismatchAt is { } at ? now - at : null })];
 
     /// <summary>Zeroes all keys.</summary>
     public void Dispose()
@@ -216,13 +216,13 @@ public sealed partial class LinkLayer : IDisposable
 
     private static void CheckOptions(LinkOptions options)
     {
-        if (options.LinkCount is < 1 or > LinkId.Max) throw new ArgumentException($"expected 1 to {LinkId.Max} links, got {options.LinkCount}", nameof(options));
-        if (options.DatagramBytesMin < SmallestPathBytes || options.DatagramBytesMin > options.DatagramBytesMax || options.DatagramBytesMax > DatagramBatch.BytesMax)
+        if (options.LinkCount is < 1 or > LinkId.LinksPerNodeMax) throw new ArgumentException($"expected 1 to {LinkId.LinksPerNodeMax} links, got {options.LinkCount}", nameof(options));
+        if (options.DatagramBytesMin < SupportedPathMtuMin || options.DatagramBytesMin > options.DatagramBytesMax || options.DatagramBytesMax > DatagramBatch.BytesMax)
         {
             throw new ArgumentException(
-                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SmallestPathBytes} to {DatagramBatch.BytesMax}", nameof(options));
+                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SupportedPathMtuMin} to {DatagramBatch.BytesMax}", nameof(options));
         }
-        if (options.LinkDown <= TimeSpan.Zero || options.NonNeighbourHeartbeat <= TimeSpan.Zero) throw new ArgumentException("timeouts must be positive", nameof(options));
+        if (options.LinkDownTimeout <= TimeSpan.Zero || options.NonNeighbourHeartbeatInterval <= TimeSpan.Zero) throw new ArgumentException("timeouts must be positive", nameof(options));
     }
 
     private void RunAllTimers(Instant now, ILinkEffects effects)
@@ -230,20 +230,20 @@ public sealed partial class LinkLayer : IDisposable
         _nextDue = Instant.Never;
         foreach (var peer in _peers)
         {
-            CheckHintTimeout(now, peer, effects);
+            CheckCrashHintTimeout(now, peer, effects);
             foreach (var link in peer.Links) RunLinkTimers(now, peer, link, effects);
         }
     }
 
     private void ComputeIntervals()
     {
-        _heartbeatInterval = _options.LinkDown / 4;
-        _mtuVerifyInterval = _options.LinkDown * 2 < MtuVerifyIntervalMax ? _options.LinkDown * 2 : MtuVerifyIntervalMax;   // detect a reduced MTU before the ring evicts a node that fails to receive
-        _updateInterval = TimeSpan.FromTicks(Math.Min((_heartbeatInterval / 4).Ticks, UpdateIntervalMax.Ticks));
-        _retryInterval = TimeSpan.FromTicks(Math.Clamp((_options.LinkDown * RetryIntervalFraction).Ticks, RetryIntervalMin.Ticks, RetryIntervalMax.Ticks));
+        _heartbeatInterval = _options.LinkDownTimeout / 4;
+        _mtuVerifyInterval = _options.LinkDownTimeout * 2 < MtuVerifyIntervalMax ? _options.LinkDownTimeout * 2 : MtuVerifyIntervalMax;   // detect a reduced MTU before the ring evicts a node that fails to receive
+        _updateInterval = TimeSpan.FromTicks(Math.Min((_heartbeatInterval / 4).Ticks, UpdateHeartbeatDelayMax.Ticks));
+        _retryInterval = TimeSpan.FromTicks(Math.Clamp((_options.LinkDownTimeout * RetryIntervalFraction).Ticks, RetryIntervalMin.Ticks, RetryIntervalMax.Ticks));
     }
 
-    private void Drop(DropReason reason) => _drops[(int)reason]++;
+    private void CountDrop(DropReason reason) => _dropCountsByReason[(int)reason]++;
 
     private void ScheduleTick(Instant at)
     {
@@ -251,11 +251,11 @@ public sealed partial class LinkLayer : IDisposable
     }
 
     private ICipher DeriveSendCipher(byte link) =>
-        _keys.CreateTrafficCipher(_keys.ActiveSlot, _options.Self, _incarnation, new LinkId(link), _ciphers.Preferred);
+        _keys.CreateTrafficCipher(_keys.ActiveKeySlot, _options.Self, _incarnation, new LinkId(link), _cipherSuite.PreferredAlgorithm);
 
     private static LinkId[] OrderLinks(LinkOptions options) =>
         [.. Enumerable.Range(0, options.LinkCount)
-            .OrderByDescending(link => link < options.Priorities.Count ? options.Priorities[link] : 1)
+            .OrderByDescending(link => link < options.LinkPriorities.Count ? options.LinkPriorities[link] : 1)
             .ThenBy(link => link)
             .Select(link => new LinkId((byte)link))];
 }
@@ -276,8 +276,8 @@ public sealed record PeerStatus(NodeId Node, IncarnationId Incarnation, string P
     public ulong ConfigurationDigest { get; init; }
 
     /// <summary>The time since a datagram from the peer's address last failed to decrypt with this node's keys, or null if none has failed.</summary>
-    public TimeSpan? SinceKeyMismatch { get; init; }
+    public TimeSpan? TimeSinceKeyMismatch { get; init; }
 }
 
 /// <summary>The status of one link to one peer. <c>Rtt</c> is the smoothed round-trip time, and <c>RoundTrips</c> is the histogram of all samples. <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured.</summary>
-public sealed record LinkStatus(LinkId Link, LinkState State, bool Hears, bool HeardByPeer, TimeSpan? Rtt, double? Loss, int DatagramBytes, TimeSpan? LastHeard, DurationCounts RoundTrips);
+public sealed record LinkStatus(LinkId Link, LinkState State, bool IsReceiving, bool IsPeerReceiving, TimeSpan? Rtt, double? LossRate, int PathMtuBytes, TimeSpan? TimeSinceLastReceive, DurationHistogramSnapshot RttHistogram);

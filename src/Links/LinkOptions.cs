@@ -20,7 +20,7 @@ public enum LinkPolicy
 public sealed record ClusterKey(byte Id, bool Active, byte[] Secret)
 {
     /// <summary>The maximum number of keys in the key ring.</summary>
-    public const int Max = 8;
+    public const int KeysMax = 8;
 }
 
 /// <summary>The immutable link settings of one node, built from the configuration file. They are identical on all nodes except for Self.</summary>
@@ -42,13 +42,13 @@ public sealed record LinkOptions
     public LinkPolicy Policy { get; init; } = LinkPolicy.Passive;
 
     /// <summary>The priority of each link; missing entries default to 1. The passive policy uses the highest-priority link that is up.</summary>
-    public IReadOnlyList<int> Priorities { get; init; } = [];
+    public IReadOnlyList<int> LinkPriorities { get; init; } = [];
 
     /// <summary>The time after which a silent link is marked down (profile fast: 150 ms, lan: 600 ms, wan: 3 s). The heartbeat interval is a quarter of it.</summary>
-    public TimeSpan LinkDown { get; init; } = TimeSpan.FromMilliseconds(600);
+    public TimeSpan LinkDownTimeout { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>The heartbeat interval for peers that are not ring neighbours.</summary>
-    public TimeSpan NonNeighbourHeartbeat { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan NonNeighbourHeartbeatInterval { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The cluster keys. Exactly one must be active.</summary>
     public required IReadOnlyList<ClusterKey> Keys { get; init; }
@@ -69,8 +69,8 @@ public sealed record LinkOptions
     public string ProductVersion { get; init; } = "0.1.0";
 
     /// <summary>The lowest wire version that this build supports.</summary>
-    internal byte WireVersionMin { get; init; } = WireHeader.CurrentVersion;
+    internal byte WireVersionMin { get; init; } = WireHeader.HeaderFormatVersion;
 
     /// <summary>The highest wire version that this build supports.</summary>
-    internal byte WireVersionMax { get; init; } = WireHeader.NodeIdsVersion;
+    internal byte WireVersionMax { get; init; } = WireHeader.FirstVersionWithNodeIds;
 }

@@ -3,29 +3,29 @@ namespace Membership.Links;
 /// <summary>Estimates packet loss on one link over about the last minute from gaps in the sequence numbers of the peer's reports.</summary>
 internal sealed class LossMeter
 {
-    private const int Slots = 6;
-    private static readonly TimeSpan Slot = TimeSpan.FromSeconds(10);
+    private const int SlotCount = 6;
+    private static readonly TimeSpan SlotDuration = TimeSpan.FromSeconds(10);
 
     /// <summary>A larger jump in the sequence number is treated as a counter restart rather than as loss.</summary>
-    private const uint GapMax = 1000;
+    private const uint SequenceGapMax = 1000;
 
-    private readonly int[] _received = new int[Slots];
-    private readonly int[] _missed = new int[Slots];
-    private int _slot;
-    private Instant _slotEnds;
-    private uint _highest;
+    private readonly int[] _receivedPerSlot = new int[SlotCount];
+    private readonly int[] _missedPerSlot = new int[SlotCount];
+    private int _currentSlot;
+    private Instant _slotEndsAt;
+    private uint _highestSequence;
     private bool _hasSample;
 
     /// <summary>The loss rate from 0 to 1, or null until two reports have arrived.</summary>
-    public double? Value
+    public double? LossRate
     {
         get
         {
             int received = 0, missed = 0;
-            for (var i = 0; i < Slots; i++)
+            for (var i = 0; i < SlotCount; i++)
             {
-                received += _received[i];
-                missed += _missed[i];
+                received += _receivedPerSlot[i];
+                missed += _missedPerSlot[i];
             }
             return received < 2 ? null : (double)missed / (received + missed);
         }
@@ -35,31 +35,31 @@ internal sealed class LossMeter
     public void Record(Instant now, uint sequence)
     {
         RotateSlots(now);
-        var gap = unchecked(sequence - _highest);
-        if (_hasSample && gap is > 0 and <= GapMax) _missed[_slot] += (int)gap - 1;
-        else if (_hasSample && unchecked(_highest - sequence) <= GapMax && _missed[_slot] > 0) _missed[_slot]--;
-        if (!_hasSample || gap <= GapMax || unchecked(_highest - sequence) > GapMax) _highest = sequence;
-        _received[_slot]++;
+        var gap = unchecked(sequence - _highestSequence);
+        if (_hasSample && gap is > 0 and <= SequenceGapMax) _missedPerSlot[_currentSlot] += (int)gap - 1;
+        else if (_hasSample && unchecked(_highestSequence - sequence) <= SequenceGapMax && _missedPerSlot[_currentSlot] > 0) _missedPerSlot[_currentSlot]--;
+        if (!_hasSample || gap <= SequenceGapMax || unchecked(_highestSequence - sequence) > SequenceGapMax) _highestSequence = sequence;
+        _receivedPerSlot[_currentSlot]++;
         _hasSample = true;
     }
 
     public void Reset()
     {
-        Array.Clear(_received);
-        Array.Clear(_missed);
+        Array.Clear(_receivedPerSlot);
+        Array.Clear(_missedPerSlot);
         _hasSample = false;
     }
 
     private void RotateSlots(Instant now)
     {
-        if (now < _slotEnds) return;
-        var idle = now - _slotEnds;
-        var turns = _slotEnds.Nanoseconds == 0 || idle >= Slot * Slots ? Slots : 1 + (int)(idle / Slot);
+        if (now < _slotEndsAt) return;
+        var idle = now - _slotEndsAt;
+        var turns = _slotEndsAt.Nanoseconds == 0 || idle >= SlotDuration * SlotCount ? SlotCount : 1 + (int)(idle / SlotDuration);
         for (var i = 0; i < turns; i++)
         {
-            _slot = (_slot + 1) % Slots;
-            _received[_slot] = _missed[_slot] = 0;
+            _currentSlot = (_currentSlot + 1) % SlotCount;
+            _receivedPerSlot[_currentSlot] = _missedPerSlot[_currentSlot] = 0;
         }
-        _slotEnds = now + Slot;
+        _slotEndsAt = now + SlotDuration;
     }
 }

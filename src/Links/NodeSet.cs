@@ -16,10 +16,10 @@ public readonly record struct NodeSet(ulong Bits)
     public bool IsEmpty => Bits == 0;
 
     /// <summary>The lowest position in the set, or 64 if the set is empty.</summary>
-    public int First => BitOperations.TrailingZeroCount(Bits);
+    public int FirstPosition => BitOperations.TrailingZeroCount(Bits);
 
     /// <summary>Creates a set that contains only the given position.</summary>
-    public static NodeSet Of(int position) => new(1UL << position);
+    public static NodeSet FromPosition(int position) => new(1UL << position);
 
     public bool Contains(int position) => (Bits >> position & 1) != 0;
 
@@ -37,7 +37,7 @@ public readonly record struct NodeSet(ulong Bits)
     public static NodeSet operator -(NodeSet left, NodeSet right) => new(left.Bits & ~right.Bits);
 
     /// <summary>Returns the first member at or after <paramref name="position"/>, or -1 if there is none. Intended for allocation-free loops.</summary>
-    public int NextFrom(int position)
+    public int NextPositionFrom(int position)
     {
         if (position >= 64) return -1;
         var rest = Bits >> position << position;
@@ -58,7 +58,7 @@ public readonly record struct NodeSet(ulong Bits)
     /// <summary>Enumerates the positions of a set in ascending order.</summary>
     public struct Enumerator(ulong bits)
     {
-        private ulong _rest = bits;
+        private ulong _remainingBits = bits;
 
         /// <summary>The current position.</summary>
         public int Current { get; private set; }
@@ -66,9 +66,9 @@ public readonly record struct NodeSet(ulong Bits)
         /// <summary>Advances to the next position.</summary>
         public bool MoveNext()
         {
-            if (_rest == 0) return false;
-            Current = BitOperations.TrailingZeroCount(_rest);
-            _rest &= _rest - 1;
+            if (_remainingBits == 0) return false;
+            Current = BitOperations.TrailingZeroCount(_remainingBits);
+            _remainingBits &= _remainingBits - 1;
             return true;
         }
     }

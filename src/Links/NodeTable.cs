@@ -5,7 +5,7 @@ namespace Membership.Links;
 public sealed class NodeTable
 {
     /// <summary>The maximum number of configured nodes.</summary>
-    public const int Max = 64;
+    public const int NodesMax = 64;
 
     private readonly NodeId[] _nodes;
     private readonly short[] _positions = new short[ushort.MaxValue + 1];
@@ -15,7 +15,7 @@ public sealed class NodeTable
     public NodeTable(IEnumerable<NodeId> nodes)
     {
         _nodes = [.. nodes.Order()];
-        if (_nodes.Length is 0 or > Max) throw new ArgumentException($"expected 1 to {Max} nodes, got {_nodes.Length}", nameof(nodes));
+        if (_nodes.Length is 0 or > NodesMax) throw new ArgumentException($"expected 1 to {NodesMax} nodes, got {_nodes.Length}", nameof(nodes));
         Array.Fill(_positions, (short)-1);
         for (var i = 0; i < _nodes.Length; i++)
         {
@@ -43,14 +43,14 @@ public sealed class NodeTable
 
     /// <summary>The position of a node that is known to be configured.</summary>
     /// <exception cref="ArgumentException">The node is not configured.</exception>
-    public int Position(NodeId node) =>
+    public int GetPosition(NodeId node) =>
         TryGetPosition(node, out var position) ? position : throw new ArgumentException($"node {node} is not configured", nameof(node));
 
     /// <summary>Returns true if both tables contain the same nodes, so that sets need no translation between them.</summary>
     public bool HasSameNodes(NodeTable other) => _nodes.AsSpan().SequenceEqual(other._nodes);
 
     /// <summary>Converts <paramref name="set"/> from another table's positions to this table's. Nodes missing from this table are omitted.</summary>
-    public NodeSet Translate(NodeSet set, NodeTable from)
+    public NodeSet TranslateSetFrom(NodeSet set, NodeTable from)
     {
         var translated = NodeSet.Empty;
         foreach (var position in set & from.All)
@@ -62,7 +62,7 @@ public sealed class NodeTable
     }
 
     /// <summary>Returns the node ids in a set, in ascending order.</summary>
-    public NodeId[] Nodes(NodeSet set)
+    public NodeId[] ToNodeIds(NodeSet set)
     {
         var nodes = new NodeId[set.Count];
         var i = 0;
@@ -71,5 +71,5 @@ public sealed class NodeTable
     }
 
     /// <summary>Creates the set that contains the given nodes.</summary>
-    public NodeSet Set(IEnumerable<NodeId> nodes) => nodes.Aggregate(NodeSet.Empty, (set, node) => set.With(Position(node)));
+    public NodeSet ToNodeSet(IEnumerable<NodeId> nodes) => nodes.Aggregate(NodeSet.Empty, (set, node) => set.With(GetPosition(node)));
 }

@@ -12,45 +12,45 @@ internal sealed class PathMtuSearch
     public const int VerifyTries = 5;
 
     /// <summary>Bisection stops when the remaining range is at most this many bytes.</summary>
-    private const int Granularity = 16;
+    private const int GranularityBytes = 16;
 
     /// <summary>The maximum UDP payloads of IPv4 over Ethernet, IPv6 over Ethernet and WireGuard over Ethernet.</summary>
     private static readonly int[] CommonSizes = [1472, 1452, 1392];
 
-    private static readonly TimeSpan SearchAgain = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan SearchAgainAfterShrinking = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SearchInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan SearchIntervalAfterShrink = TimeSpan.FromSeconds(30);
 
-    private readonly int _min;
-    private readonly int _max;
-    private int _tooLarge;
+    private readonly int _minBytes;
+    private readonly int _maxBytes;
+    private int _smallestFailedBytes;
     private int _probeSize;
-    private int _tries;
+    private int _tryCount;
     private bool _hasShrunk;
-    private Instant _lastTry;
+    private Instant _lastTryAt;
     private Instant _retryAt;
     private Instant _verifyAt = Instant.Never;
     private Instant _searchAt = Instant.Never;
 
     public PathMtuSearch(int min, int max)
     {
-        _min = min;
-        _max = max;
-        _tooLarge = max + 1;
-        Bytes = min;
+        _minBytes = min;
+        _maxBytes = max;
+        _smallestFailedBytes = max + 1;
+        ConfirmedMtuBytes = min;
     }
 
     /// <summary>The largest UDP payload, in bytes, that is known to reach the peer.</summary>
-    public int Bytes { get; private set; }
+    public int ConfirmedMtuBytes { get; private set; }
 
-    /// <summary>The time at which <see cref="NextProbe"/> must next be called.</summary>
+    /// <summary>The time at which <see cref="TakeDueProbeSize"/> must next be called.</summary>
     public Instant NextDeadline => _probeSize != 0 ? _retryAt : _verifyAt < _searchAt ? _verifyAt : _searchAt;
 
     /// <summary>Starts discovery when the link comes up: verifies the known size, then searches for a larger one.</summary>
     public void Start(Instant now)
     {
-        _tooLarge = _max + 1;
+        _smallestFailedBytes = _maxBytes + 1;
         _searchAt = Instant.Never;
-        if (Bytes > _min) BeginProbing(Bytes, now);
+        if (ConfirmedMtuBytes > _minBytes) BeginProbing(ConfirmedMtuBytes, now);
         else ChooseNextSize(now);
     }
 
@@ -68,25 +68,25 @@ internal sealed class PathMtuSearch
     }
 
     /// <summary>Returns the size of the probe to send now, or 0 if none is due. <paramref name="hasShrunk"/> is true if the path now drops a size that it carried before.</summary>
-    public int NextProbe(Instant now, Instant lastHeard, TimeSpan replyTimeout, out bool hasShrunk)
+    public int TakeDueProbeSize(Instant now, Instant lastHeard, TimeSpan replyTimeout, out bool hasShrunk)
     {
         hasShrunk = false;
         if (now < NextDeadline) return 0;
         if (_probeSize != 0) hasShrunk = GiveUpAfterLastTry(now, lastHeard);
-        else if (now >= _verifyAt) BeginProbing(Bytes, now);
+        else if (now >= _verifyAt) BeginProbing(ConfirmedMtuBytes, now);
         else
         {
-            _tooLarge = _max + 1;
+            _smallestFailedBytes = _maxBytes + 1;
             ChooseNextSize(now);
         }
         if (_probeSize == 0) return 0;
-        if (_tries == TriesMax)
+        if (_tryCount == TriesMax)
         {
             _retryAt = now + replyTimeout;
             return 0;
         }
-        _tries++;
-        _lastTry = now;
+        _tryCount++;
+        _lastTryAt = now;
         _retryAt = now + replyTimeout;
         return _probeSize;
     }
@@ -95,28 +95,28 @@ internal sealed class PathMtuSearch
     public bool OnReply(Instant now, int size)
     {
         if (size != _probeSize) return false;
-        if (size == Bytes)
+        if (size == ConfirmedMtuBytes)
         {
             _probeSize = 0;
             if (_searchAt == Instant.Never) ChooseNextSize(now);
             return false;
         }
-        Bytes = size;
+        ConfirmedMtuBytes = size;
         ChooseNextSize(now);
         return true;
     }
 
-    private int TriesMax => _probeSize == Bytes ? VerifyTries : SearchTries;
+    private int TriesMax => _probeSize == ConfirmedMtuBytes ? VerifyTries : SearchTries;
 
     /// <summary>Rejects the probed size after the last try, but only if the peer has been heard since. Otherwise the loss may be an outage rather than an MTU limit.</summary>
     private bool GiveUpAfterLastTry(Instant now, Instant lastHeard)
     {
-        if (_tries < TriesMax || lastHeard <= _lastTry) return false;
-        _tooLarge = _probeSize;
-        var shrinks = _probeSize == Bytes && Bytes > _min;
+        if (_tryCount < TriesMax || lastHeard <= _lastTryAt) return false;
+        _smallestFailedBytes = _probeSize;
+        var shrinks = _probeSize == ConfirmedMtuBytes && ConfirmedMtuBytes > _minBytes;
         if (shrinks)
         {
-            Bytes = _min;
+            ConfirmedMtuBytes = _minBytes;
             _hasShrunk = true;
         }
         ChooseNextSize(now);
@@ -126,29 +126,29 @@ internal sealed class PathMtuSearch
     private void ChooseNextSize(Instant now)
     {
         _verifyAt = Instant.Never;
-        var candidate = Candidate();
+        var candidate = GetNextCandidateSize();
         if (candidate != 0)
         {
             BeginProbing(candidate, now);
             return;
         }
         _probeSize = 0;
-        _searchAt = now + (_hasShrunk ? SearchAgainAfterShrinking : SearchAgain);
+        _searchAt = now + (_hasShrunk ? SearchIntervalAfterShrink : SearchInterval);
         _hasShrunk = false;
     }
 
-    private int Candidate()
+    private int GetNextCandidateSize()
     {
-        if (_tooLarge > _max) return _max > Bytes ? _max : 0;
+        if (_smallestFailedBytes > _maxBytes) return _maxBytes > ConfirmedMtuBytes ? _maxBytes : 0;
         foreach (var size in CommonSizes)
-            if (size > Bytes && size < _tooLarge) return size;
-        return _tooLarge - Bytes > Granularity ? Bytes + ((_tooLarge - Bytes) / 2) : 0;
+            if (size > ConfirmedMtuBytes && size < _smallestFailedBytes) return size;
+        return _smallestFailedBytes - ConfirmedMtuBytes > GranularityBytes ? ConfirmedMtuBytes + ((_smallestFailedBytes - ConfirmedMtuBytes) / 2) : 0;
     }
 
     private void BeginProbing(int size, Instant now)
     {
         _probeSize = size;
-        _tries = 0;
+        _tryCount = 0;
         _retryAt = now;
         _verifyAt = Instant.Never;
     }

@@ -1,22 +1,22 @@
 namespace Membership.Links;
 
 /// <summary>The decryption ciphers and replay windows for one incarnation of a peer. A session is created only after that incarnation has echoed this node's challenge.</summary>
-internal sealed class Session : IDisposable
+internal sealed class PeerSession : IDisposable
 {
-    private readonly ReplayWindow[] _windows;
-    private readonly SealAlgorithm _algorithm;
+    private readonly ReplayWindow[] _replayWindows;
+    private readonly AeadAlgorithm _algorithm;
     private readonly NodeId _node;
     private ICipher[,] _ciphers;
 
-    public Session(KeyRing keys, NodeId node, IncarnationId incarnation, int links, SealAlgorithm algorithm, byte wireVersion)
+    public PeerSession(KeyRing keys, NodeId node, IncarnationId incarnation, int links, AeadAlgorithm algorithm, byte wireVersion)
     {
         Incarnation = incarnation;
         _node = node;
         WireVersion = wireVersion;
         _algorithm = algorithm;
-        _windows = new ReplayWindow[links];
-        for (var link = 0; link < links; link++) _windows[link] = new ReplayWindow();
-        _ciphers = Derive(keys);
+        _replayWindows = new ReplayWindow[links];
+        for (var link = 0; link < links; link++) _replayWindows[link] = new ReplayWindow();
+        _ciphers = DeriveCiphers(keys);
     }
 
     public IncarnationId Incarnation { get; }
@@ -25,14 +25,14 @@ internal sealed class Session : IDisposable
     public byte WireVersion { get; }
 
     /// <summary>True if node sets are encoded as lists of ids. Otherwise both nodes have the same node table, and sets are encoded as bitmasks.</summary>
-    public bool UsesNodeIds => WireVersion >= WireHeader.NodeIdsVersion;
+    public bool UsesNodeIds => WireVersion >= WireHeader.FirstVersionWithNodeIds;
 
     /// <summary>True after the peer announced its shutdown. The session then accepts no more datagrams.</summary>
     public bool HasLeft { get; set; }
 
-    public ICipher Cipher(int slot, LinkId link) => _ciphers[slot, link.Index];
+    public ICipher GetCipher(int slot, LinkId link) => _ciphers[slot, link.Index];
 
-    public ReplayWindow Window(LinkId link) => _windows[link.Index];
+    public ReplayWindow GetReplayWindow(LinkId link) => _replayWindows[link.Index];
 
     /// <summary>True once another incarnation of the peer has replaced this one.</summary>
     public bool WasReplaced { get; set; }
@@ -48,18 +48,18 @@ internal sealed class Session : IDisposable
     }
 
     /// <summary>Derives the ciphers again so that the session can be used after <see cref="Dispose"/>.</summary>
-    public void Resume(KeyRing keys) => _ciphers = Derive(keys);
+    public void Resume(KeyRing keys) => _ciphers = DeriveCiphers(keys);
 
     public void Dispose()
     {
         foreach (var cipher in _ciphers) cipher.Dispose();
     }
 
-    private ICipher[,] Derive(KeyRing keys)
+    private ICipher[,] DeriveCiphers(KeyRing keys)
     {
-        var ciphers = new ICipher[keys.Count, _windows.Length];
+        var ciphers = new ICipher[keys.Count, _replayWindows.Length];
         for (var slot = 0; slot < keys.Count; slot++)
-            for (byte link = 0; link < _windows.Length; link++)
+            for (byte link = 0; link < _replayWindows.Length; link++)
                 ciphers[slot, link] = keys.CreateTrafficCipher(slot, _node, Incarnation, new LinkId(link), _algorithm);
         return ciphers;
     }
@@ -82,12 +82,12 @@ internal sealed class Peer
     public NodeId Node { get; }
 
     /// <summary>The node set that contains only this peer.</summary>
-    public NodeSet Set => NodeSet.Of(Position);
+    public NodeSet SingletonSet => NodeSet.FromPosition(Position);
 
     public PeerLink[] Links { get; }
 
     /// <summary>The current session, or null until a handshake has completed.</summary>
-    public Session? Session { get; set; }
+    public PeerSession? Session { get; set; }
 
     /// <summary>The product version from the last handshake that completed or was rejected as incompatible. Empty before that.</summary>
     public string ProductVersion { get; set; } = "";
@@ -107,16 +107,16 @@ internal sealed class Peer
     public PeerState State { get; set; }
 
     /// <summary>The nodes with which the peer reports two-way contact, or null before its first report.</summary>
-    public NodeSet? Row { get; set; }
+    public NodeSet? ReportedReachableNodes { get; set; }
 
     /// <summary>The bitmask of links that carry frames to the peer, or 0 if there is no route.</summary>
-    public byte Routes { get; set; }
+    public byte RouteLinksMask { get; set; }
 
-    /// <summary>The link that the passive policy uses. Valid only while <see cref="Routes"/> is not 0.</summary>
+    /// <summary>The link that the passive policy uses. Valid only while <see cref="RouteLinksMask"/> is not 0.</summary>
     public LinkId BestLink { get; set; }
 
     /// <summary>The time of the crash hint that probes are currently checking, or null if there is none.</summary>
-    public Instant? HintAt { get; set; }
+    public Instant? CrashHintAt { get; set; }
 
     /// <summary>True if the other peers have been sent a suspicion message about this peer's current silence.</summary>
     public bool IsSuspicionSent { get; set; }
@@ -125,7 +125,7 @@ internal sealed class Peer
     public Instant SuspicionSentAt { get; set; } = new(long.MinValue / 2);
 
     /// <summary>The number of consecutive handshakes that the peer answered while it reported receiving no other traffic from this node.</summary>
-    public int OneWayHandshakes { get; set; }
+    public int OneWayHandshakeCount { get; set; }
 
     /// <summary>The peer's timestamp in the newest report from its current incarnation, and the local arrival time. Null before the first report.</summary>
     public (uint Stamp, Instant At)? NewestReport { get; set; }
@@ -133,34 +133,34 @@ internal sealed class Peer
     /// <summary>The outstanding challenge that this node sent to the peer.</summary>
     public ChallengeBits Challenge { get; set; }
 
-    public Instant ChallengeSince { get; set; }
+    public Instant ChallengeCreatedAt { get; set; }
 
     /// <summary>The last challenge that the peer echoed, used to ignore duplicates of that reply on other links.</summary>
     public ChallengeBits LastEchoedChallenge { get; set; }
 
     /// <summary>The last time this peer was reported as incompatible.</summary>
-    public Instant? IncompatibleAt { get; set; }
+    public Instant? IncompatibleReportedAt { get; set; }
 
-    public Reassembly Fragments { get; } = new();
+    public FragmentReassembler Reassembler { get; } = new();
 
-    public bool HearsAny
+    public bool IsReceivingOnAnyLink
     {
         get
         {
             foreach (var link in Links)
-                if (link.Hears) return true;
+                if (link.IsReceiving) return true;
             return false;
         }
     }
 
     /// <summary>The bitmask of links on which this node receives from the peer.</summary>
-    public byte HeardLinks
+    public byte ReceivingLinksMask
     {
         get
         {
             var bits = 0;
             foreach (var link in Links)
-                if (link.Hears) bits |= 1 << link.Id.Index;
+                if (link.IsReceiving) bits |= 1 << link.Id.Index;
             return (byte)bits;
         }
     }
@@ -184,39 +184,39 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
     public LinkId Id { get; } = id;
 
     /// <summary>True if an authentic datagram arrived on this link recently enough for it not to have timed out.</summary>
-    public bool Hears { get; set; }
+    public bool IsReceiving { get; set; }
 
     /// <summary>True if the peer's latest report states that it receives from this node on this link.</summary>
-    public bool HeardByPeer { get; set; }
+    public bool IsPeerReceiving { get; set; }
 
     /// <summary>The link state that was last reported to the upper layer.</summary>
     public LinkState State { get; set; }
 
-    public Instant? LastHeard { get; set; }
+    public Instant? LastReceivedAt { get; set; }
 
     /// <summary>True if the peer sends on this link at the ring neighbour heartbeat interval rather than the longer non-neighbour interval.</summary>
     public bool PeerIsNeighbour { get; set; } = true;
 
     /// <summary>The time at which the next heartbeat or hello is due.</summary>
-    public Instant NextHeartbeat { get; set; } = Instant.Never;
+    public Instant NextHeartbeatAt { get; set; } = Instant.Never;
 
     /// <summary>True if the next heartbeat reports a change, so it must be sent even if other traffic is flowing.</summary>
-    public bool HasUpdate { get; set; }
+    public bool MustSendHeartbeat { get; set; }
 
     /// <summary>Forces a heartbeat no later than <paramref name="at"/>, to report a change or to make first contact.</summary>
     public void ForceHeartbeatBy(Instant at)
     {
-        HasUpdate = true;
-        if (at < NextHeartbeat) NextHeartbeat = at;
+        MustSendHeartbeat = true;
+        if (at < NextHeartbeatAt) NextHeartbeatAt = at;
     }
 
-    public Instant LastHeartbeat { get; set; } = new(long.MinValue / 2);
+    public Instant LastHeartbeatAt { get; set; } = new(long.MinValue / 2);
 
     /// <summary>The last time any datagram other than a handshake was sent to the peer on this link.</summary>
-    public Instant LastSent { get; set; } = new(long.MinValue / 2);
+    public Instant LastSentAt { get; set; } = new(long.MinValue / 2);
 
     /// <summary>The sequence number of the last report sent on this link.</summary>
-    public uint Sequence { get; set; }
+    public uint LastReportSequence { get; set; }
 
     /// <summary>True while a series of probes is in progress.</summary>
     public bool IsProbing { get; set; }
@@ -228,11 +228,11 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
     public int UnansweredProbes { get; set; }
 
     /// <summary>The number of probes still to be sent at the short burst interval.</summary>
-    public int BurstLeft { get; set; }
+    public int BurstProbesLeft { get; set; }
 
-    public Instant NextProbe { get; set; }
+    public Instant NextProbeAt { get; set; }
 
-    public Instant LastProbe { get; set; }
+    public Instant LastProbeAt { get; set; }
 
     /// <summary>The latest timestamp received from the peer. This node's reports echo it to measure round-trip time.</summary>
     public uint PeerTimestamp { get; set; }
@@ -243,25 +243,25 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
     public TimeSpan? Rtt { get; set; }
 
     /// <summary>The histogram of all round-trip time samples.</summary>
-    public DurationHistogram RoundTrips { get; } = new();
+    public DurationHistogram RttHistogram { get; } = new();
 
     public LossMeter Loss { get; } = new();
 
-    public PathMtuSearch Path { get; } = new(options.DatagramBytesMin, options.DatagramBytesMax);
+    public PathMtuSearch MtuSearch { get; } = new(options.DatagramBytesMin, options.DatagramBytesMax);
 
     /// <summary>The number of hellos answered in the second that began at <see cref="HelloRepliesSince"/>.</summary>
-    public int HelloReplies { get; set; }
+    public int HelloReplyCount { get; set; }
 
     public Instant HelloRepliesSince { get; set; }
 
     /// <summary>Clears the state that belongs to the peer's previous incarnation. The path MTU is kept.</summary>
     public void Reset()
     {
-        Hears = HeardByPeer = IsProbing = false;
+        IsReceiving = IsPeerReceiving = IsProbing = false;
         PeerIsNeighbour = true;
-        LastHeard = null;
-        Sequence = PeerTimestamp = 0;
-        UnansweredProbes = BurstLeft = 0;
+        LastReceivedAt = null;
+        LastReportSequence = PeerTimestamp = 0;
+        UnansweredProbes = BurstProbesLeft = 0;
         Rtt = null;
         Loss.Reset();
     }

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Membership.Links;
 
 /// <summary>The datagram class in the plaintext header, which selects the decryption key.</summary>
-internal enum WireClass : byte
+internal enum DatagramClass : byte
 {
     /// <summary>A hello, challenge or response, encrypted with the fixed handshake key. The format is frozen across all versions.</summary>
     Handshake,
@@ -14,19 +14,19 @@ internal enum WireClass : byte
 
 /// <summary>The 24-byte plaintext header of each datagram. The whole header is authenticated as associated data.</summary>
 /// <remarks>Layout, little-endian: version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the incarnation id u64.</remarks>
-internal readonly record struct WireHeader(byte Version, WireClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong ShortIncarnation)
+internal readonly record struct WireHeader(byte Version, DatagramClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong ShortIncarnation)
 {
     /// <summary>The size of the header in bytes.</summary>
     public const int Bytes = 24;
 
     /// <summary>The combined size of the header and the authentication tag in bytes.</summary>
-    public const int Overhead = Bytes + ICipher.TagBytes;
+    public const int HeaderAndTagBytes = Bytes + ICipher.TagBytes;
 
     /// <summary>The header format version, stored in the first byte.</summary>
-    public const byte CurrentVersion = 1;
+    public const byte HeaderFormatVersion = 1;
 
     /// <summary>The first wire version that encodes node sets as lists of ids, which allows two nodes to have different node tables.</summary>
-    public const byte NodeIdsVersion = 2;
+    public const byte FirstVersionWithNodeIds = 2;
 
     /// <summary>The size of an AEAD nonce in bytes.</summary>
     public const int NonceBytes = 12;
@@ -34,7 +34,7 @@ internal readonly record struct WireHeader(byte Version, WireClass Class, byte K
     /// <summary>Reads a header; the caller has checked that <paramref name="datagram"/> has at least 40 bytes.</summary>
     public static WireHeader Read(ReadOnlySpan<byte> datagram) => new(
         datagram[0],
-        (WireClass)datagram[1],
+        (DatagramClass)datagram[1],
         datagram[2],
         new LinkId(datagram[3]),
         new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(datagram[4..])),
@@ -57,7 +57,7 @@ internal readonly record struct WireHeader(byte Version, WireClass Class, byte K
     /// <summary>Writes the AEAD nonce. For regular traffic it is the link index and the counter. For a handshake it is the low 32 bits of the incarnation id and a counter with a random start.</summary>
     public void WriteNonce(Span<byte> nonce)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(nonce, Class == WireClass.Sealed ? Link.Index : (uint)ShortIncarnation);
+        BinaryPrimitives.WriteUInt32LittleEndian(nonce, Class == DatagramClass.Sealed ? Link.Index : (uint)ShortIncarnation);
         BinaryPrimitives.WriteUInt64LittleEndian(nonce[4..], Counter);
     }
 }

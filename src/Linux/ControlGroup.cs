@@ -26,7 +26,7 @@ public sealed class ControlGroup
     public string Path { get; }
 
     /// <summary>The cgroup's path relative to the mount point, by which any process on the host can find it.</summary>
-    public string Name => System.IO.Path.GetRelativePath(Hierarchy!.Value.Root, Path);   // An instance exists only if cgroup2 is mounted.
+    public string RelativePath => System.IO.Path.GetRelativePath(Hierarchy!.Value.Root, Path);   // An instance exists only if cgroup2 is mounted.
 
     /// <summary>Whether the cgroup contains any process.</summary>
     /// <exception cref="IOException">The cgroup no longer exists.</exception>
@@ -76,23 +76,23 @@ public sealed class ControlGroup
     /// <summary>Opens <c>cgroup.kill</c>. Writing 1 to it kills every process in the cgroup. Only a process permitted to do that can open it.</summary>
     /// <exception cref="IOException">The kernel is older than Linux 5.14.</exception>
     /// <exception cref="UnauthorizedAccessException">This process is not permitted to kill the cgroup.</exception>
-    public SafeFileHandle OpenKillFile() => File.OpenHandle(KillFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+    public SafeFileHandle OpenKillFile() => File.OpenHandle(KillFilePath, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
 
     /// <summary>The path of the cgroup's <c>cgroup.kill</c> file.</summary>
-    public string KillFile => System.IO.Path.Combine(Path, "cgroup.kill");
+    public string KillFilePath => System.IO.Path.Combine(Path, "cgroup.kill");
 
     /// <summary>Runs a callback whose child processes start in this cgroup. Calls must not overlap, because the whole calling process temporarily joins the cgroup.</summary>
-    public T RunInside<T>(Func<T> start)
+    public T SpawnInside<T>(Func<T> start)
     {
         var original = Hierarchy!.Value.Own;   // Resolve the original cgroup before leaving it. It exists, because this one is below it.
-        var hasEntered = TryEnter(Path);
+        var hasEntered = TryMoveSelfInto(Path);
         try
         {
             return start();
         }
         finally
         {
-            if (hasEntered) _ = TryEnter(original);
+            if (hasEntered) _ = TryMoveSelfInto(original);
         }
     }
 
@@ -157,7 +157,7 @@ public sealed class ControlGroup
         }
     }
 
-    private static bool TryEnter(string group)
+    private static bool TryMoveSelfInto(string group)
     {
         try
         {

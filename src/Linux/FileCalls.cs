@@ -9,8 +9,8 @@ public static unsafe partial class FileCalls
     public const int ReadOnly = 0;
     public const int WriteOnly = 1;
     public const int ReadWrite = 2;
-    public const int Create = 0x40;
-    public const int Exclusive = 0x80;
+    public const int CreateFlag = 0x40;
+    public const int ExclusiveFlag = 0x80;
     public const int Nonblocking = 0x800;
     public const int CloseOnExec = 0x80000;
 
@@ -19,20 +19,20 @@ public static unsafe partial class FileCalls
     public const int Unlock = 8;
 
     /// <summary>File mode 0600: only the owner may read and write.</summary>
-    public const uint OwnerFile = 0b110_000_000;
+    public const uint OwnerOnlyFileMode = 0b110_000_000;
 
     /// <summary>Directory mode 0700: only the owner has access.</summary>
-    public const uint OwnerDirectory = 0b111_000_000;
+    public const uint OwnerOnlyDirectoryMode = 0b111_000_000;
 
     private const int SetDescriptorFlags = 2;
     private const int SetPipeSize = 1031;
     private const int CloseOnExecFlag = 1;
     private const int CurrentDirectory = -100;
-    private const int StatusBytes = 256;
-    private const int StatusOwnerOffset = 20;
-    private const int StatusModeOffset = 28;
-    private const int StatusInodeOffset = 32;
-    private const int StatusMajorOffset = 136;   // stx_dev_major; stx_dev_minor follows it.
+    private const int StatxBytes = 256;
+    private const int StatxOwnerOffset = 20;
+    private const int StatxModeOffset = 28;
+    private const int StatxInodeOffset = 32;
+    private const int StatxDeviceMajorOffset = 136;   // stx_dev_major; stx_dev_minor follows it.
     private const uint StatxInodeMask = 0x100;
     private const uint StatxTypeModeOwnerMask = 0x1 | 0x2 | 0x8;
     private const int FileTypeBits = 0xF000;
@@ -43,7 +43,7 @@ public static unsafe partial class FileCalls
     private static readonly bool IsArm = RuntimeInformation.ProcessArchitecture is Architecture.Arm64;
 
     /// <summary>O_DIRECTORY: the open fails unless the path is a directory.</summary>
-    public static int Directory => IsArm ? 0x4000 : 0x10000;
+    public static int DirectoryOnlyFlag => IsArm ? 0x4000 : 0x10000;
 
     /// <summary>O_NOFOLLOW: the open fails if the last path component is a symbolic link.</summary>
     public static int NoFollow => IsArm ? 0x8000 : 0x20000;
@@ -83,7 +83,7 @@ public static unsafe partial class FileCalls
     }
 
     /// <summary>Reads up to 64 bytes of a file as text. Returns an empty string on failure.</summary>
-    public static string ReadText(int descriptor)
+    public static string ReadShortText(int descriptor)
     {
         Span<byte> bytes = stackalloc byte[64];
         var length = Read(descriptor, bytes);
@@ -94,18 +94,18 @@ public static unsafe partial class FileCalls
     /// <exception cref="IOException">The directory does not exist.</exception>
     public static string GetDirectoryId(string directory)
     {
-        var buffer = stackalloc byte[StatusBytes];
+        var buffer = stackalloc byte[StatxBytes];
         if (Statx(CurrentDirectory, directory, 0, StatxInodeMask, buffer) != 0) throw new IOException($"{directory}: {Libc.Describe(Libc.Errno)}");
-        return $"{*(uint*)(buffer + StatusMajorOffset):x}_{*(uint*)(buffer + StatusMajorOffset + sizeof(uint)):x}_{*(ulong*)(buffer + StatusInodeOffset):x}";
+        return $"{*(uint*)(buffer + StatxDeviceMajorOffset):x}_{*(uint*)(buffer + StatxDeviceMajorOffset + sizeof(uint)):x}_{*(ulong*)(buffer + StatxInodeOffset):x}";
     }
 
     /// <summary>Returns the owner and permissions of an open file, or null if it is not a regular file.</summary>
     public static (uint Owner, UnixFileMode Mode)? GetOwnerAndMode(int descriptor)
     {
-        var buffer = stackalloc byte[StatusBytes];
+        var buffer = stackalloc byte[StatxBytes];
         if (Statx(descriptor, "", AtEmptyPath, StatxTypeModeOwnerMask, buffer) != 0) return null;
-        var mode = *(ushort*)(buffer + StatusModeOffset);
-        return (mode & FileTypeBits) == RegularFile ? (*(uint*)(buffer + StatusOwnerOffset), (UnixFileMode)(mode & ~FileTypeBits)) : null;
+        var mode = *(ushort*)(buffer + StatxModeOffset);
+        return (mode & FileTypeBits) == RegularFile ? (*(uint*)(buffer + StatxOwnerOffset), (UnixFileMode)(mode & ~FileTypeBits)) : null;
     }
 
     /// <summary>Marks a file descriptor close-on-exec, so that child processes do not inherit it.</summary>

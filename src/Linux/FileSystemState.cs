@@ -19,7 +19,7 @@ public readonly struct FileSystemState
     public readonly ulong BlocksAvailable;
 
     /// <summary>The total number of inodes, or 0 if the file system does not count them.</summary>
-    public readonly ulong Inodes;
+    public readonly ulong TotalInodes;
 
     private readonly ulong _filesFree;
 

@@ -15,11 +15,11 @@ public static unsafe partial class ProcessCalls
     public const short SpawnResetSignalsAndSession = 0x4 | 0x8 | 0x80;
 
     /// <summary>A buffer size large enough for <c>posix_spawnattr_t</c>, <c>posix_spawn_file_actions_t</c> or <c>sigset_t</c> in any C library.</summary>
-    public const int OpaqueBytes = 1024;
+    public const int OpaqueStructBytes = 1024;
 
     private const int PrSetChildSubreaper = 36;
     private const int AnyChild = 0;
-    private const int Exited = 4;
+    private const int WaitExited = 4;
     private const int WaitNoReap = 0x01000000;
     private const int SignalInfoBytes = 128;
     private const int SignalInfoProcessOffset = 16;
@@ -33,7 +33,7 @@ public static unsafe partial class ProcessCalls
     public static int WaitForAnyChild()
     {
         var info = stackalloc byte[SignalInfoBytes];
-        while (WaitId(AnyChild, 0, info, Exited | WaitNoReap) != 0)
+        while (WaitId(AnyChild, 0, info, WaitExited | WaitNoReap) != 0)
         {
             if (Libc.Errno != Libc.Eintr) return 0;
         }
@@ -54,10 +54,10 @@ public static unsafe partial class ProcessCalls
     }
 
     /// <summary>Opens a pidfd, which refers to the same process even if its PID is reused. Returns a negative value on failure.</summary>
-    public static int OpenProcess(int process) => (int)SystemCall(PidfdOpen, process, 0, 0, 0);
+    public static int OpenPidfd(int process) => (int)SystemCall(PidfdOpen, process, 0, 0, 0);
 
-    /// <summary>Sends a signal through a pidfd from <see cref="OpenProcess"/>.</summary>
-    public static void Signal(int processDescriptor, int signal) => _ = SystemCall(PidfdSendSignal, processDescriptor, signal, 0, 0);
+    /// <summary>Sends a signal through a pidfd from <see cref="OpenPidfd"/>.</summary>
+    public static void SignalViaPidfd(int processDescriptor, int signal) => _ = SystemCall(PidfdSendSignal, processDescriptor, signal, 0, 0);
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     public static partial int Kill(int process, int signal);

@@ -51,7 +51,7 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
     }
 
     /// <summary>Enumerates all processes on the host.</summary>
-    public static IEnumerable<ProcessEntry> All()
+    public static IEnumerable<ProcessEntry> EnumerateAll()
     {
         foreach (var path in Directory.EnumerateDirectories("/proc"))
         {

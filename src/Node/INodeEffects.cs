@@ -18,17 +18,17 @@ public interface INodeEffects
     void PersistQuorum(QuorumRecord record);
 
     /// <summary>Persists the replicated tables. The host then calls <see cref="MembershipNode.OnTablesPersisted"/>, and supplies the latest record at the next startup.</summary>
-    void PersistTables(TableRecord record);
+    void PersistTables(PersistedTableState record);
 
     /// <summary>Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>, in two checksummed generations. The host then calls <see cref="MembershipNode.OnReserved"/>.</summary>
-    void Reserve(ulong upTo);
+    void ReserveRingSequence(ulong upTo);
 
     /// <summary>Asks the host to keep a tripwire (an idle TCP connection that detects a crash) open to each of these ring neighbours.</summary>
-    void Neighbours(NodeSet neighbours);
+    void NeighboursChanged(NodeSet neighbours);
 
     /// <summary>Discards the datagrams queued in the sockets' receive buffers, which are stale because this node stalled.</summary>
-    void DiscardReceived();
+    void DiscardReceivedDatagrams();
 
     /// <summary>Reports that the node has left the ring, so the host may stop.</summary>
-    void Left();
+    void LeaveCompleted();
 }

@@ -52,7 +52,7 @@ public interface INodeObserver
     }
 
     /// <summary>Reports that an accepted local group message was not delivered, because it was ordered after its sender had left the group.</summary>
-    void GroupDropped(ulong counter)
+    void GroupMessageDropped(ulong counter)
     {
     }
 
@@ -107,7 +107,7 @@ public interface INodeObserver
     }
 
     /// <summary>Delivers a payload that the host of a member, possibly this one, passed to <see cref="MembershipNode.Report"/>.</summary>
-    void ReportReceived(NodeId from, ReadOnlySpan<byte> report)
+    void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report)
     {
     }
 
@@ -128,7 +128,7 @@ public abstract record NodeLogEvent
     public sealed record Ring(TotemLogEvent Event) : NodeLogEvent;
 
     /// <summary>A peer's reachability or incarnation changed.</summary>
-    public sealed record Peer(NodeId Node, IncarnationId Incarnation, PeerState State, PeerReason Reason) : NodeLogEvent;
+    public sealed record Peer(NodeId Node, IncarnationId Incarnation, PeerState State, PeerChangeReason Reason) : NodeLogEvent;
 
     /// <summary>The state of one link to one peer changed.</summary>
     public sealed record Link(NodeId Node, LinkId LinkId, LinkState State) : NodeLogEvent;
@@ -137,7 +137,7 @@ public abstract record NodeLogEvent
     public sealed record TablesDiverged(NodeId Node, LogPosition Position) : NodeLogEvent;
 
     /// <summary>The locks held by the clients of a lost daemon were released.</summary>
-    public sealed record LocksFreed(FreedLocks Locks, LogPosition Position) : NodeLogEvent;
+    public sealed record LocksFreed(LocksFreedByDaemonFailure Locks, LogPosition Position) : NodeLogEvent;
 
     /// <summary>A peer has an incompatible wire version or configuration.</summary>
     public sealed record Incompatible(NodeId Node, string Local, string Remote) : NodeLogEvent;

@@ -7,7 +7,7 @@ using Membership.Totem;
 namespace Membership.Node;
 
 /// <summary>This node's replica of the lock table. Locks are replicated separately from resources, so a member whose release lacks locks blocks only locks.</summary>
-internal sealed class LockReplica : Replica, ILockEffects
+internal sealed class LockReplica : TableReplica, ILockEffects
 {
     /// <summary>An upper bound on the size of the header that replication adds to an operation.</summary>
     private const int OperationHeaderBytesMax = 64;
@@ -20,14 +20,14 @@ internal sealed class LockReplica : Replica, ILockEffects
     {
         options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };
         Locks = new LockNode(options.Self, incarnation, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
-        Replication = new ReplicationNode(options with { FirstKind = FirstKind, ServesRemoteClients = true }, incarnation, [Locks], null);
+        Replication = new ReplicationNode(options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], null);
     }
 
     public LockNode Locks { get; }
 
     public override ReplicationNode Replication { get; }
 
-    public override byte FirstKind => ReplicationOptions.LockKinds;
+    public override byte FirstMessageKind => ReplicationOptions.FirstLockMessageKind;
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Locks;
 
@@ -48,11 +48,11 @@ internal sealed class LockReplica : Replica, ILockEffects
 
     public override void EndInput(Instant now)
     {
-        if (Locks.HasPendingWork) Locks.ProcessPendingWork(Replication.LastDone, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
+        if (Locks.HasPendingWork) Locks.ProcessPendingWork(Replication.LastCompletedOperation, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
         base.EndInput(now);
     }
 
-    public override void Persist(TableRecord record) => throw new UnreachableException("locks are never persisted");
+    public override void Persist(PersistedTableState record) => throw new UnreachableException("locks are never persisted");
 
     public override void OperationDone(ulong number, LogPosition position)
     {
@@ -61,7 +61,7 @@ internal sealed class LockReplica : Replica, ILockEffects
 
     ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) => Replication.Submit(0, operation, this, latencyHint);
 
-    void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Wiring.Observer.OnLockEvent(lockEvent);
+    void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Router.Observer.OnLockEvent(lockEvent);
 
-    void ILockEffects.LocksFreed(FreedLocks freed) => Wiring.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
+    void ILockEffects.LocksFreed(LocksFreedByDaemonFailure freed) => Router.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
 }

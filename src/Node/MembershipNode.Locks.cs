@@ -11,19 +11,19 @@ public sealed partial class MembershipNode
     public LockNode Locks => _locks.Locks;
 
     /// <summary>The log position of the lock table. All members have the same table at the same position.</summary>
-    public LogPosition LocksPosition => _locks.Replication.Position;
+    public LogPosition LockTablePosition => _locks.Replication.Position;
 
     /// <summary>The local time until which this node's clients may use their locks.</summary>
-    public Instant LocksHeldUntil => _locks.Replication.LeaseExpiresAt;
+    public Instant LockLeaseExpiresAt => _locks.Replication.LeaseExpiresAt;
 
     /// <summary>The members whose missing state report blocks all lock operations. They have not reported yet, or run a release without locks.</summary>
-    public IReadOnlyList<NodeId> NodesBlockingLocks => _locks.Replication.AwaitedMembers;
+    public IReadOnlyList<NodeId> NodesBlockingLocks => _locks.Replication.MembersYetToReport;
 
     /// <summary>Opens a lock session for a client and returns its number. The client must keep renewing the session with <see cref="ExtendLocks"/>.</summary>
     public uint OpenLocks(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var session = _locks.Locks.Open(now, _locks.Replication.LeaseExpiresAt, Lease);
+        var session = _locks.Locks.OpenSession(now, _locks.Replication.LeaseExpiresAt, LeaseDuration);
         EndInput();
         return session;
     }
@@ -32,7 +32,7 @@ public sealed partial class MembershipNode
     public Instant? ExtendLocks(Instant now, uint session, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var until = _locks.Locks.Extend(session, now, _locks.Replication.LeaseExpiresAt, Lease);
+        var until = _locks.Locks.RenewSessionLease(session, now, _locks.Replication.LeaseExpiresAt, LeaseDuration);
         EndInput();
         return until;
     }
@@ -41,7 +41,7 @@ public sealed partial class MembershipNode
     public bool ResumeLocks(Instant now, uint session, SessionId former, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var isAccepted = _locks.Locks.Resume(session, former, _locks);
+        var isAccepted = _locks.Locks.ResumeMigratedSession(session, former, _locks);
         EndInput();
         return isAccepted;
     }
@@ -71,7 +71,7 @@ public sealed partial class MembershipNode
     public LockSubmitResult ConvertLock(Instant now, uint session, LockOperation.Convert requested, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var result = _locks.Locks.Convert(session, requested, _locks);
+        var result = _locks.Locks.ConvertLockMode(session, requested, _locks);
         EndInput();
         return result;
     }
@@ -80,7 +80,7 @@ public sealed partial class MembershipNode
     public void UseLock(Instant now, uint session, ulong request, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _locks.Locks.Use(session, request, _locks);
+        _locks.Locks.MarkCachedLockInUse(session, request, _locks);
         EndInput();
     }
 
@@ -88,7 +88,7 @@ public sealed partial class MembershipNode
     public bool WriteLock(Instant now, uint session, ulong request, byte[] value, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var isAccepted = _locks.Locks.Write(session, request, value, _locks);
+        var isAccepted = _locks.Locks.WriteLockValue(session, request, value, _locks);
         EndInput();
         return isAccepted;
     }
@@ -97,7 +97,7 @@ public sealed partial class MembershipNode
     public bool RevokeLocks(Instant now, SessionId session, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var isAccepted = _locks.Locks.Revoke(session, _locks);
+        var isAccepted = _locks.Locks.RevokeSession(session, _locks);
         EndInput();
         return isAccepted;
     }
@@ -118,9 +118,9 @@ public sealed partial class MembershipNode
     public void CloseLocks(Instant now, uint session, INodeEffects effects, bool isLost = false)
     {
         BeginInput(now, effects);
-        _locks.Locks.Close(session, isLost, _locks);
+        _locks.Locks.CloseSession(session, isLost, _locks);
         EndInput();
     }
 
-    private TimeSpan Lease => ReplicationOptions.LeaseDurationFor(_quorum.ShortestLeases.LinkDown);
+    private TimeSpan LeaseDuration => ReplicationOptions.LeaseDurationFor(_quorum.ShortestLeases.LinkDown);
 }

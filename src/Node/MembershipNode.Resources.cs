@@ -11,7 +11,7 @@ public sealed partial class MembershipNode
     public FailoverState Resources => _resources.Failover.State;
 
     /// <summary>Predicts the effect of a failure on the resources. Null if this node's view cannot make decisions or no resource is at stake.</summary>
-    public Forecast? Forecast => _resources.Failover.Forecast;
+    public Forecast? FailoverForecast => _resources.Failover.Forecast;
 
     /// <summary>The replication state of the resource table, including its log position. Callers must only read from it.</summary>
     public ReplicationNode Replication => _resources.Replication;
@@ -20,13 +20,13 @@ public sealed partial class MembershipNode
     public ulong Operate(Instant now, Operation operation, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var number = _resources.Submit(operation);
+        var number = _resources.SubmitOperatorCommand(operation);
         EndInput();
         return number;
     }
 
     /// <summary>Cancels a pending operation so that it cannot take effect later. An operation that is currently being ordered may still take effect.</summary>
-    public void Withdraw(ulong number) => _resources.Withdraw(number);
+    public void CancelOperation(ulong number) => _resources.CancelOperation(number);
 
     /// <summary>Reports the resources that the local keeper holds. Null means that the keeper has been unresponsive for too long to be given resources.</summary>
     public void OnKeeper(Instant now, IReadOnlyList<HeldResource>? held, INodeEffects effects)
@@ -71,9 +71,9 @@ public sealed partial class MembershipNode
     public bool HasReleasedResources => _resources.Failover.HasGivenBack;
 
     /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
-    public bool HoldsExclusive => _resources.Failover.HoldsExclusive;
+    public bool HoldsExclusiveResource => _resources.Failover.HoldsExclusive;
 
-    /// <summary>Announces a daemon restart during which the resources keep running. Once <see cref="AreResourcesKept"/> is true, extend their lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not wait.</summary>
+    /// <summary>Announces a daemon restart during which the resources keep running. Once <see cref="IsRestartAcknowledged"/> is true, extend their lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not wait.</summary>
     /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
     public bool KeepResources(Instant now, TimeSpan? time, INodeEffects effects)
     {
@@ -84,7 +84,7 @@ public sealed partial class MembershipNode
     }
 
     /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
-    public bool AreResourcesKept => _resources.Failover.IsAwayKnown;
+    public bool IsRestartAcknowledged => _resources.Failover.IsAwayKnown;
 
     /// <summary>Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.</summary>
     public void OnKeeperLeaves(Instant now, INodeEffects effects)
@@ -95,7 +95,7 @@ public sealed partial class MembershipNode
     }
 
     /// <summary>True if no resource is left on this node.</summary>
-    public bool HoldsNothing => _resources.Failover.HoldsNothing;
+    public bool HoldsNoResources => _resources.Failover.HoldsNothing;
 
     /// <summary>Reports that the keeper has started a resource.</summary>
     public void OnResourceStarted(Instant now, string name, ulong startNumber, INodeEffects effects)
@@ -170,7 +170,7 @@ public sealed partial class MembershipNode
     }
 
     /// <summary>Reports that a record from <see cref="INodeEffects.PersistTables"/> is durable.</summary>
-    public void OnTablesPersisted(Instant now, TableRecord record, INodeEffects effects)
+    public void OnTablesPersisted(Instant now, PersistedTableState record, INodeEffects effects)
     {
         BeginInput(now, effects);
         _resources.Replication.OnPersisted(record, _resources);

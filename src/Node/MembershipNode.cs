@@ -31,13 +31,13 @@ public sealed record NodeStartOptions(
     public int SnapshotChunkBytes { get; init; } = 60_000;
 
     /// <summary>The maximum number of lock operations from local clients that may be waiting to be ordered.</summary>
-    public int LockOperationsMax { get; init; } = 65536;
+    public int PendingLockOperationsMax { get; init; } = 65536;
 
     /// <summary>The log that records this node's quorum and resource decisions with their inputs, or null to record nothing.</summary>
-    public DecisionLog? Decisions { get; init; }
+    public DecisionLog? DecisionRecorder { get; init; }
 
     /// <summary>The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistTables"/>, or null on the first start.</summary>
-    public TableRecord? Tables { get; init; }
+    public PersistedTableState? PersistedTables { get; init; }
 }
 
 /// <summary>The complete protocol stack of one node, as a deterministic state machine without I/O. Its inputs are datagrams, ticks and commands.</summary>
@@ -50,29 +50,29 @@ public sealed partial class MembershipNode : IDisposable
     private readonly CpgNode _groups;
     private readonly ResourceReplica _resources;
     private readonly LockReplica _locks;
-    private readonly Replica[] _replicas;
-    private readonly Wiring _wiring;
-    private TimeSpan _shortStall;
-    private TimeSpan _longStall;
-    private Instant _lastInput;
-    private string _lastCall = "";
+    private readonly TableReplica[] _replicas;
+    private readonly LayerEffectRouter _wiring;
+    private TimeSpan _shortStallThreshold;
+    private TimeSpan _longStallThreshold;
+    private Instant _lastInputAt;
+    private string _lastInputName = "";
     private Instant _expectedWakeup = Instant.Never;
     private bool _isDiscarding;
 
     public MembershipNode(NodeStartOptions start, ICipherSuite ciphers)
     {
         _links = new LinkLayer(start.Links, start.Incarnation, ciphers, new Random(start.Seed));
-        _totem = new TotemNode(start.Totem, start.Incarnation.Short, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
-        _quorum = new QuorumNode(WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.Short, start.QuorumRecord, start.ConfigurationText);
+        _totem = new TotemNode(start.Totem, start.Incarnation.ShortId, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
+        _quorum = new QuorumNode(WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.ShortId, start.QuorumRecord, start.ConfigurationText);
 
         // Cap the group message size at the ring's limit, because a group control message that the ring rejected would be lost.
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
         var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
-        _resources = new ResourceReplica(tables, start.Incarnation.Short, start.Resources, start.Tables, start.Decisions);
-        _locks = new LockReplica(tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, OperationsMax = start.LockOperationsMax }, start.Incarnation.Short, _resources.Failover, start.Totem.MessageBytesMax);
+        _resources = new ResourceReplica(tables, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
+        _locks = new LockReplica(tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax }, start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax);
         _replicas = [_resources, _locks];
-        _wiring = new Wiring(_links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.Decisions);
-        SetStallThresholds(start.Totem.LinkDown);
+        _wiring = new LayerEffectRouter(_links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder);
+        SetStallThresholds(start.Totem.LinkDownTimeout);
     }
 
     /// <summary>The time at which the host must next call <see cref="OnTick"/>.</summary>
@@ -87,7 +87,7 @@ public sealed partial class MembershipNode : IDisposable
     }
 
     /// <summary>The state of the ring protocol.</summary>
-    public TotemState State => _totem.State;
+    public TotemState RingState => _totem.State;
 
     /// <summary>The current regular view, or null before the first one is installed.</summary>
     public View? View => _totem.View;
@@ -96,13 +96,13 @@ public sealed partial class MembershipNode : IDisposable
     public QuorumState Quorum => _quorum.State;
 
     /// <summary>The inputs from which the current quorum state was computed.</summary>
-    public QuorumInput QuorumInput => _quorum.Input;
+    public QuorumInput QuorumInput => _quorum.DecisionInput;
 
     /// <summary>The active cluster configuration and the state of the members' configuration files.</summary>
     public ClusterConfigurationState Configuration => _quorum.Configuration;
 
     /// <summary>The nodes that the host must pass to <see cref="Reconfigure"/>, in ascending order: the configured nodes and the current ring members.</summary>
-    public IReadOnlyList<NodeId> RequiredNodes => [.. Configuration.Nodes.Union(_totem.RequiredNodes).Order()];
+    public IReadOnlyList<NodeId> RequiredNodes => [.. Configuration.RequiredNodes.Union(_totem.RequiredNodes).Order()];
 
     /// <summary>The process groups. Callers must only read from them.</summary>
     public CpgNode Groups => _groups;
@@ -117,28 +117,28 @@ public sealed partial class MembershipNode : IDisposable
     public LinkLayer Links => _links;
 
     /// <summary>The reachable nodes, by their positions in the host's latest configuration, which the links may not have adopted yet.</summary>
-    public NodeSet Reachable => _wiring.ForHost(_links.Reachable);
+    public NodeSet ReachableNodes => _wiring.ToHostPositions(_links.ReachableNodes);
 
-    /// <summary>The status of the peers, with positions as in <see cref="Reachable"/>.</summary>
-    public IReadOnlyList<PeerStatus> DescribePeers(Instant now) =>
-        [.. _links.GetStatus(now).Select(peer => peer with { Hears = _wiring.ForHost(peer.Hears) })];
+    /// <summary>The status of the peers, with positions as in <see cref="ReachableNodes"/>.</summary>
+    public IReadOnlyList<PeerStatus> GetPeerStatuses(Instant now) =>
+        [.. _links.GetPeerStatuses(now).Select(peer => peer with { Hears = _wiring.ToHostPositions(peer.Hears) })];
 
     /// <summary>The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.</summary>
-    public long QuorumMalformed => _quorum.MalformedCount;
+    public long MalformedQuorumMessageCount => _quorum.MalformedCount;
 
     /// <summary>An upper bound on all ring sequence numbers that this node has used or seen.</summary>
-    public ulong HighestSequence => _totem.HighestSequence;
+    public ulong HighestRingSequence => _totem.HighestRingSequence;
 
     /// <summary>The most recent input that this node processed.</summary>
-    public NodeInput LastInput => new(_lastInput, _lastCall, _wiring.Delivered);
+    public NodeInput LastInput => new(_lastInputAt, _lastInputName, _wiring.DeliveredKinds);
 
     /// <summary>Counters of the ring, for status and metrics.</summary>
-    public TotemCounters Counters => _totem.Counters;
+    public TotemCounters RingCounters => _totem.Counters;
 
     /// <summary>Starts the node: sends hellos to all peers and begins forming the first ring.</summary>
     public void Start(Instant now, INodeEffects effects)
     {
-        _lastInput = now;
+        _lastInputAt = now;
         _wiring.BeginInput(now, effects);
         _links.Start(now, _wiring);
         _wiring.DrainPeerUpdates();
@@ -181,10 +181,10 @@ public sealed partial class MembershipNode : IDisposable
     public SubmitResult Submit(Instant now, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
         _wiring.BeginInput(now, effects);
-        return _wiring.Submit([], payload, level, ServiceId.Raw);
+        return _wiring.SubmitClientMessage([], payload, level, RingServiceId.Raw);
     }
 
-    /// <summary>Sends a message to the group of a local membership. An accepted message is reported through <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupDropped"/> or <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.</summary>
+    /// <summary>Sends a message to the group of a local membership. An accepted message is reported through <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupMessageDropped"/> or <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.</summary>
     public SendResult SendToGroup(Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
         _wiring.BeginInput(now, effects);
@@ -201,7 +201,7 @@ public sealed partial class MembershipNode : IDisposable
     }
 
     /// <summary>Removes a local membership from its group; see <see cref="CpgNode.Leave"/>.</summary>
-    public GroupStatus LeaveGroup(Instant now, uint slot, INodeEffects effects)
+    public GroupRequestStatus LeaveGroup(Instant now, uint slot, INodeEffects effects)
     {
         BeginInput(now, effects);
         var status = _groups.Leave(slot, _wiring);
@@ -240,8 +240,8 @@ public sealed partial class MembershipNode : IDisposable
     public void OnFileRead(Instant now, VoterSet? file, string problem, IReadOnlyList<ResourceSpec>? resources, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _quorum.OnFileRead(now, file, problem, _wiring);
-        if (resources is not null) _resources.OnFileRead(resources);
+        _quorum.OnConfigFileReloaded(now, file, problem, _wiring);
+        if (resources is not null) _resources.OnConfigurationFileRead(resources);
         EndInput();
     }
 
@@ -253,13 +253,13 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Broadcasts this host's problem report to every member's <see cref="INodeObserver.ReportReceived"/>. It replaces any report that is still unsent. Nodes that join later need the report to be sent again.</summary>
+    /// <summary>Broadcasts this host's problem report to every member's <see cref="INodeObserver.ProblemReportReceived"/>. It replaces any report that is still unsent. Nodes that join later need the report to be sent again.</summary>
     /// <returns>False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for a client message.</returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
-        if (_totem.State != TotemState.Operational || _quorum.State is not { ProtocolVersion: >= ProtocolFeatures.ProblemReports, IsSynchronizing: false, Outdated.Count: 0 }) return false;
+        if (_totem.State != TotemState.Operational || _quorum.State is not { ProtocolVersion: >= ProtocolFeatures.ProblemReports, IsSynchronizing: false, OutdatedMembers.Count: 0 }) return false;
         BeginInput(now, effects);
-        _wiring.SubmitReport(payload);
+        _wiring.SubmitProblemReport(payload);
         EndInput();
         return true;
     }
@@ -276,7 +276,7 @@ public sealed partial class MembershipNode : IDisposable
     public void OnWitness(Instant now, WitnessResponse? response, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _quorum.OnWitness(now, response, _wiring);
+        _quorum.OnWitnessResponse(now, response, _wiring);
         EndInput();
     }
 
@@ -292,15 +292,15 @@ public sealed partial class MembershipNode : IDisposable
     public void OnSubmitted(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _totem.OnSubmitted(now, _wiring);
+        _totem.FlushSubmittedMessages(now, _wiring);
         EndInput();
     }
 
     /// <summary>Handles an unauthenticated sign that a peer has crashed: ICMP port unreachable or a closed tripwire connection.</summary>
-    public void OnHint(Instant now, NodeId peer, LinkHint hint, INodeEffects effects)
+    public void OnHint(Instant now, NodeId peer, CrashHint hint, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _links.OnHint(now, peer, hint, _wiring);
+        _links.OnCrashHint(now, peer, hint, _wiring);
         _wiring.DrainPeerUpdates();
         EndInput();
     }
@@ -324,19 +324,19 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.Reconfigure(links, totem);
         BeginInput(now, effects);
-        SetStallThresholds(totem.LinkDown);
+        SetStallThresholds(totem.LinkDownTimeout);
         EndInput();
     }
 
-    /// <summary>Reports that the reservation requested by <see cref="INodeEffects.Reserve"/> is durable.</summary>
+    /// <summary>Reports that the reservation requested by <see cref="INodeEffects.ReserveRingSequence"/> is durable.</summary>
     public void OnReserved(Instant now, ulong upTo, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _totem.OnReserved(now, upTo, _wiring);
+        _totem.OnRingSequenceReserved(now, upTo, _wiring);
         EndInput();
     }
 
-    /// <summary>Leaves the ring gracefully: waits up to the token timeout for queued messages to be ordered, notifies the other nodes, then calls <see cref="INodeEffects.Left"/>.</summary>
+    /// <summary>Leaves the ring gracefully: waits up to the token timeout for queued messages to be ordered, notifies the other nodes, then calls <see cref="INodeEffects.LeaveCompleted"/>.</summary>
     public void Leave(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -349,22 +349,22 @@ public sealed partial class MembershipNode : IDisposable
 
     private void SetStallThresholds(TimeSpan linkDown)
     {
-        _longStall = linkDown;
-        _shortStall = linkDown / 4;
+        _longStallThreshold = linkDown;
+        _shortStallThreshold = linkDown / 4;
     }
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 
     /// <summary>Derives the quorum lease timing from the ring's timeouts, unless the host has set it. A host sets it when its file may differ from the active configuration.</summary>
     private static QuorumOptions WithRingTimeouts(QuorumOptions quorum, TotemOptions totem) =>
-        quorum.LinkDown > TimeSpan.Zero ? quorum : quorum with { Lease = totem.Token + totem.Consensus, LinkDown = totem.LinkDown };
+        quorum.LinkDownTimeout > TimeSpan.Zero ? quorum : quorum with { LeaseDuration = totem.TokenTimeout + totem.ConsensusTimeout, LinkDownTimeout = totem.LinkDownTimeout };
 
     private void EndInput()
     {
         _wiring.DrainPeerUpdates();
-        foreach (var replica in _replicas) replica.EndInput(_lastInput);
+        foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
         _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.GoneForGood, _wiring);
-        _wiring.DrainControl();
+        _wiring.DrainControlMessages();
         _links.Flush(_wiring);
         _expectedWakeup = NextDeadline;
     }
@@ -373,22 +373,22 @@ public sealed partial class MembershipNode : IDisposable
     private void BeginInput(Instant now, INodeEffects effects, [CallerMemberName] string call = "")
     {
         _wiring.BeginInput(now, effects);
-        _quorum.ExpireGrant(now, _wiring);
-        _wiring.Delivered = DeliveryKinds.Nothing;
-        _lastCall = call;
-        var dueAt = _expectedWakeup < _lastInput ? _lastInput : _expectedWakeup;
-        _lastInput = now;
+        _quorum.WithdrawExpiredGrant(now, _wiring);
+        _wiring.DeliveredKinds = DeliveryKinds.Nothing;
+        _lastInputName = call;
+        var dueAt = _expectedWakeup < _lastInputAt ? _lastInputAt : _expectedWakeup;
+        _lastInputAt = now;
         foreach (var replica in _replicas) replica.BeginInput(now);
         if (_expectedWakeup == Instant.Never || now <= dueAt) return;
         var stall = now - dueAt;
-        if (stall < _shortStall) return;
+        if (stall < _shortStallThreshold) return;
         _expectedWakeup = Instant.Never;
-        var isLong = stall >= _longStall;
-        _links.OnStall(now);
+        var isLong = stall >= _longStallThreshold;
+        _links.OnLocalStall(now);
         if (isLong)
         {
             _isDiscarding = true;
-            effects.DiscardReceived();
+            effects.DiscardReceivedDatagrams();
         }
 
         _totem.OnStall(now, stall, isLong, _wiring);

@@ -27,6 +27,6 @@ public enum DeliveryKinds
 
 /// <summary>Describes one input of a node, for hosts that measure processing time.</summary>
 /// <param name="At">The time that was passed with the input.</param>
-/// <param name="Call">The name of the <see cref="MembershipNode"/> method that was called.</param>
+/// <param name="MethodName">The name of the <see cref="MembershipNode"/> method that was called.</param>
 /// <param name="Delivered">The kinds of deliveries that the input caused.</param>
-public readonly record struct NodeInput(Instant At, string Call, DeliveryKinds Delivered);
+public readonly record struct NodeInput(Instant At, string MethodName, DeliveryKinds Delivered);

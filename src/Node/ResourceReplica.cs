@@ -5,27 +5,27 @@ using Membership.Replication;
 namespace Membership.Node;
 
 /// <summary>This node's replica of the resource table.</summary>
-internal sealed class ResourceReplica : Replica, IFailoverEffects
+internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 {
-    private readonly DecisionLog? _log;
+    private readonly DecisionLog? _decisionLog;
 
     /// <param name="options">The replication settings.</param>
     /// <param name="incarnation">The short id of this incarnation.</param>
     /// <param name="resources">The resources defined in this node's configuration file.</param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
     /// <param name="log">The log that records decisions with their inputs, or null to record nothing.</param>
-    public ResourceReplica(ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, TableRecord? record, DecisionLog? log)
+    public ResourceReplica(ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, PersistedTableState? record, DecisionLog? log)
     {
-        (Failover, _log) = (new FailoverNode(options.Self, resources), log);
-        _log?.Read(resources);
-        Replication = new ReplicationNode(options with { FirstKind = FirstKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)], record);
+        (Failover, _decisionLog) = (new FailoverNode(options.Self, resources), log);
+        _decisionLog?.Read(resources);
+        Replication = new ReplicationNode(options with { FirstMessageKind = FirstMessageKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)], record);
     }
 
     public FailoverNode Failover { get; }
 
     public override ReplicationNode Replication { get; }
 
-    public override byte FirstKind => ReplicationOptions.ResourceKinds;
+    public override byte FirstMessageKind => ReplicationOptions.FirstResourceMessageKind;
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Resources;
 
@@ -33,13 +33,13 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
 
     public override void BeginInput(Instant now)
     {
-        if (_log is not null) _log.Now = now;
+        if (_decisionLog is not null) _decisionLog.Now = now;
     }
 
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
-    public void OnFileRead(IReadOnlyList<ResourceSpec> resources)
+    public void OnConfigurationFileRead(IReadOnlyList<ResourceSpec> resources)
     {
-        _log?.Read(resources);
+        _decisionLog?.Read(resources);
         Failover.OnFileRead(resources, this);
     }
 
@@ -53,11 +53,11 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
     {
         Failover.Settle(now, this);
         base.EndInput(now);
-        if (Replication.IsStored) Failover.OnStored(this);
+        if (Replication.IsFullyPersisted) Failover.OnStored(this);
     }
 
     /// <summary>Submits an operator command and returns its operation number, or 0 if too many operations are in flight.</summary>
-    public ulong Submit(Operation operation)
+    public ulong SubmitOperatorCommand(Operation operation)
     {
         var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
         if (number > 0) Failover.OnWord(number);
@@ -65,37 +65,37 @@ internal sealed class ResourceReplica : Replica, IFailoverEffects
     }
 
     /// <summary>Cancels a pending operation that its requester has abandoned.</summary>
-    public void Withdraw(ulong number)
+    public void CancelOperation(ulong number)
     {
-        Replication.Withdraw(number);
+        Replication.CancelPendingOperation(number);
         Failover.OnWithdrawn(number);
     }
 
-    public override void Persist(TableRecord record) => Wiring.PersistTables(record);
+    public override void Persist(PersistedTableState record) => Router.PersistTables(record);
 
     public override void OperationDone(ulong number, LogPosition position) => Failover.OnDone(number, position, this);
 
     public override void LeaseRenewed(Instant until)
     {
         base.LeaseRenewed(until);
-        Wiring.Observer.LeaseRenewed(until);
+        Router.Observer.LeaseRenewed(until);
     }
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => Wiring.Observer.StartResource(spec, startNumber);
+    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => Router.Observer.StartResource(spec, startNumber);
 
-    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => Wiring.Observer.StopResource(name, startNumber, within);
+    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => Router.Observer.StopResource(name, startNumber, within);
 
-    void IFailoverEffects.Power(PowerOrder order) => Wiring.Observer.RunFencingAction(order);
+    void IFailoverEffects.Power(PowerOrder order) => Router.Observer.RunFencingAction(order);
 
-    void IFailoverEffects.KeeperKnown() => Wiring.Observer.KeeperKnown();
+    void IFailoverEffects.KeeperKnown() => Router.Observer.KeeperKnown();
 
     void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this, reportsDone: false);
 
-    void IFailoverEffects.OperationDone(ulong number) => Wiring.Observer.OperationDone(number);
+    void IFailoverEffects.OperationDone(ulong number) => Router.Observer.OperationDone(number);
 
     void IFailoverEffects.ResourcesChanged(FailoverState state)
     {
-        _log?.Settle(state);
-        Wiring.Observer.ResourcesChanged(state);
+        _decisionLog?.Settle(state);
+        Router.Observer.ResourcesChanged(state);
     }
 }

@@ -25,7 +25,7 @@ public sealed class NodeText : IEquatable<NodeText>
     public static implicit operator NodeText(string text) => $"{text}{Empty}";
 
     /// <summary>Refers to nodes as "node 3" or "nodes 1, 2 and 3".</summary>
-    public static NodeText Nodes(IReadOnlyList<NodeId> nodes)
+    public static NodeText FromNodeList(IReadOnlyList<NodeId> nodes)
     {
         if (nodes.Count == 1) return $"node {nodes[0]}";
         return $"nodes {Join(", ", nodes.SkipLast(1).Select(static NodeText (node) => $"{node}"))} and {nodes[^1]}";

@@ -10,9 +10,9 @@ namespace Membership.Quorum;
 public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool WasQuorate, bool IsFresh, bool IsOutdated = false)
 {
     /// <summary>The number of the latest witness grant to a primary view that this node knows of.</summary>
-    public uint GrantNumber { get; init; }
+    public uint WitnessGrantNumber { get; init; }
 
-    /// <summary>The nodes that may have been in a primary view before <see cref="GrantNumber"/> without this node's knowledge.</summary>
+    /// <summary>The nodes that may have been in a primary view before <see cref="WitnessGrantNumber"/> without this node's knowledge.</summary>
     public IReadOnlyList<NodeId> UnaccountedNodes { get; init; } = [];
 }
 
@@ -24,17 +24,17 @@ public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool Wa
 public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IReadOnlyList<PresentNode> Present, bool IsWitnessGranted)
 {
     /// <summary>The members that hold the witness's grant. The witness's votes are lost with the last of them.</summary>
-    public IReadOnlyCollection<NodeId> GrantedTo { get; init; } = [];
+    public IReadOnlyCollection<NodeId> WitnessGrantHolders { get; init; } = [];
 
     /// <summary>The nodes listed in any present member's configuration file, whether or not that file is active.</summary>
-    public IReadOnlyCollection<NodeId> NodesInFiles { get; init; } = [];
+    public IReadOnlyCollection<NodeId> NodesInConfigurationFiles { get; init; } = [];
 
     /// <summary>Returns the input as it would be if the given members failed.</summary>
-    public QuorumInput Without(IReadOnlyCollection<NodeId> lost) => this with
+    public QuorumInput WithoutMembers(IReadOnlyCollection<NodeId> lost) => this with
     {
         Present = [.. Present.Where(node => !lost.Contains(node.Node))],
-        IsWitnessGranted = IsWitnessGranted && GrantedTo.Any(node => !lost.Contains(node)),
-        GrantedTo = [.. GrantedTo.Except(lost)],
+        IsWitnessGranted = IsWitnessGranted && WitnessGrantHolders.Any(node => !lost.Contains(node)),
+        WitnessGrantHolders = [.. WitnessGrantHolders.Except(lost)],
     };
 
     /// <summary>Returns the input as it would be if all present members had this file and it were committed.</summary>
@@ -47,7 +47,7 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
             Options = file.Options,
             Record = Record with { Voting = Record.Voting.WithVoterSet(file, quorumOptions, [.. Present.Select(static node => node.Node)]), Pending = [] },
             IsWitnessGranted = IsWitnessGranted && file.Options.WitnessName == quorumOptions.WitnessName,
-            NodesInFiles = [.. file.Options.Voters.Select(static voter => voter.Node)],
+            NodesInConfigurationFiles = [.. file.Options.Voters.Select(static voter => voter.Node)],
         };
     }
 
@@ -56,22 +56,22 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
     public byte[] Encode(Func<string, string>? mapText = null)
     {
         var writer = new StateWriter();
-        writer.Blob(new VoterSet(MapTexts(Options, mapText), "").Bytes);
-        writer.Blob((Record with { Voting = MapTexts(Record.Voting, mapText), Pending = [.. Record.Pending.Select(voting => MapTexts(voting, mapText))] }).Encode());
-        writer.UInt16((ushort)Present.Count);
+        writer.WriteBlob(new VoterSet(MapTexts(Options, mapText), "").SerializedBytes);
+        writer.WriteBlob((Record with { Voting = MapTexts(Record.Voting, mapText), Pending = [.. Record.Pending.Select(voting => MapTexts(voting, mapText))] }).Encode());
+        writer.WriteUInt16((ushort)Present.Count);
         foreach (var node in Present)
         {
-            writer.Node(node.Node);
-            writer.Flag(node.WaitsForAll);
-            writer.Flag(node.WasQuorate);
-            writer.Flag(node.IsFresh);
-            writer.Flag(node.IsOutdated);
-            writer.UInt32(node.GrantNumber);
-            writer.Nodes(node.UnaccountedNodes);
+            writer.WriteNodeId(node.Node);
+            writer.WriteBoolean(node.WaitsForAll);
+            writer.WriteBoolean(node.WasQuorate);
+            writer.WriteBoolean(node.IsFresh);
+            writer.WriteBoolean(node.IsOutdated);
+            writer.WriteUInt32(node.WitnessGrantNumber);
+            writer.WriteNodeIds(node.UnaccountedNodes);
         }
 
-        writer.Flag(IsWitnessGranted);
-        writer.Nodes(NodesInFiles);
+        writer.WriteBoolean(IsWitnessGranted);
+        writer.WriteNodeIds(NodesInConfigurationFiles);
         return writer.ToArray();
     }
 
@@ -79,15 +79,15 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
     public static QuorumInput? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var (options, record) = (VoterSet.Read(reader.Blob())?.Options, QuorumRecord.Decode(reader.Blob()));
-        var present = new PresentNode[reader.Count(sizeof(ushort) + 4)];
-        for (var i = 0; i < present.Length; i++) present[i] = new PresentNode(reader.Node(), reader.Flag(), reader.Flag(), reader.Flag(), reader.Flag()) { GrantNumber = reader.UInt32(), UnaccountedNodes = reader.Nodes() };
-        var (isGranted, nodesInFiles) = (reader.Flag(), reader.Nodes());
-        return reader.IsComplete && options is not null && record is not null ? new QuorumInput(options, record, present, isGranted) { NodesInFiles = nodesInFiles } : null;
+        var (options, record) = (VoterSet.Read(reader.ReadBlob())?.Options, QuorumRecord.Decode(reader.ReadBlob()));
+        var present = new PresentNode[reader.ReadCount(sizeof(ushort) + 4)];
+        for (var i = 0; i < present.Length; i++) present[i] = new PresentNode(reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean()) { WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadNodeIds() };
+        var (isGranted, nodesInFiles) = (reader.ReadBoolean(), reader.ReadNodeIds());
+        return reader.IsComplete && options is not null && record is not null ? new QuorumInput(options, record, present, isGranted) { NodesInConfigurationFiles = nodesInFiles } : null;
     }
 
     private static VotingConfiguration MapTexts(VotingConfiguration voting, Func<string, string>? mapText) =>
-        mapText is null || voting.VoterSet is not { } voterSet ? voting : voting with { VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.Text)) };
+        mapText is null || voting.VoterSet is not { } voterSet ? voting : voting with { VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.ClusterConfigurationText)) };
 
     private static QuorumOptions MapTexts(QuorumOptions quorumOptions, Func<string, string>? mapText) => mapText is null || quorumOptions.WitnessName.Length == 0 ? quorumOptions : quorumOptions with { WitnessName = mapText(quorumOptions.WitnessName) };
 }

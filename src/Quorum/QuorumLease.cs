@@ -10,7 +10,7 @@ namespace Membership.Quorum;
 /// </remarks>
 public sealed class QuorumLease
 {
-    private long _until;
+    private long _quorateUntilNs;
 
     /// <param name="view">The primary view that the lease belongs to.</param>
     /// <param name="exclusiveFrom">See <see cref="ExclusiveFrom"/>.</param>
@@ -23,11 +23,11 @@ public sealed class QuorumLease
     public Instant ExclusiveFrom { get; }
 
     /// <summary>The lease's expiry. Before this time, no primary view that excludes this node can act exclusively. It advances with each token rotation, so a stalled node detects expiry from its own clock. Zero until the first renewal.</summary>
-    public Instant QuorateUntil => new(Volatile.Read(ref _until));
+    public Instant QuorateUntil => new(Volatile.Read(ref _quorateUntilNs));
 
     /// <summary>Extends the lease to the given time. Never shortens it.</summary>
     internal void Renew(Instant until)
     {
-        if (until > QuorateUntil) Volatile.Write(ref _until, until.Nanoseconds);
+        if (until > QuorateUntil) Volatile.Write(ref _quorateUntilNs, until.Nanoseconds);
     }
 }

@@ -9,10 +9,10 @@ namespace Membership.Quorum;
 /// </content>
 public sealed partial class QuorumNode
 {
-    private readonly HashSet<(NodeId Node, bool IsPermanent)> _proposedDown = [];   // confirmations that this node has proposed in the current view
+    private readonly HashSet<(NodeId Node, bool IsPermanent)> _proposedDownConfirmations = [];   // confirmations that this node has proposed in the current view
 
     /// <summary>The nodes that can be quorate alone under the committed configuration, a pending one, or an earlier one that they may still use.</summary>
-    private NodeId[] QuorateAlone => [.. Record.Pending.Prepend(Record.Voting).SelectMany(static voting => NodesQuorateAloneUnder(voting.VoterSet!.Options).Concat(voting.AbsentSoloNodes)).Distinct().Order()];   // RestoreRecord and AdoptMergedRecord set the voter set
+    private NodeId[] NodesQuorateAlone => [.. Record.Pending.Prepend(Record.Voting).SelectMany(static voting => NodesQuorateAloneUnder(voting.VoterSet!.Options).Concat(voting.AbsentNodesQuorateAlone)).Distinct().Order()];   // RestoreRecord and AdoptMergedRecord set the voter set
 
     /// <summary>Handles the confirmation that some absent nodes are down and run nothing.</summary>
     /// <param name="nodes">The nodes that are confirmed down.</param>
@@ -20,12 +20,12 @@ public sealed partial class QuorumNode
     /// <param name="effects">Receives the resulting effects.</param>
     public void OnConfirmedDown(IReadOnlyCollection<NodeId> nodes, IReadOnlyCollection<NodeId> permanentlyDown, IQuorumEffects effects)
     {
-        if (nodes.Count == 0 || !_isPrimary || _isInTransition) return;
+        if (nodes.Count == 0 || !_isPrimary || _isInTransitionalView) return;
         foreach (var node in nodes)
         {
             var isPermanent = permanentlyDown.Contains(node);
-            var isWaitedFor = (isPermanent && Record.Voting.AbsentSoloNodes.Contains(node)) || Record.UnaccountedNodes.Contains(node);
-            if (isWaitedFor && !IsPresent(node) && _proposedDown.Add((node, isPermanent))) Propose(ProposalKind.ConfirmDown, 0, node, 0, isPermanent, effects);
+            var isWaitedFor = (isPermanent && Record.Voting.AbsentNodesQuorateAlone.Contains(node)) || Record.UnaccountedNodes.Contains(node);
+            if (isWaitedFor && !IsPresent(node) && _proposedDownConfirmations.Add((node, isPermanent))) Propose(ProposalKind.ConfirmDown, 0, node, 0, isPermanent, effects);
         }
     }
 
@@ -35,15 +35,15 @@ public sealed partial class QuorumNode
     private VotingConfiguration WithAbsentSoloNodes(VotingConfiguration next)
     {
         if (next.ProtocolVersion < ProtocolFeatures.AbsentNodeTracking) return next;
-        return next with { AbsentSoloNodes = [.. QuorateAlone.Except(NodesQuorateAloneUnder(next.VoterSet!.Options)).Where(IsAbsentOrOutdated)] };   // a configuration created here always has a voter set
+        return next with { AbsentNodesQuorateAlone = [.. NodesQuorateAlone.Except(NodesQuorateAloneUnder(next.VoterSet!.Options)).Where(IsAbsentOrOutdated)] };   // a configuration created here always has a voter set
     }
 
     private VotingConfiguration ApplyConfirmedDown(NodeId node, bool isPermanent, IQuorumEffects effects)
     {
         RemoveUnaccountedNode(node, effects);
         if (!isPermanent && Record.Voting.ProtocolVersion >= ProtocolFeatures.TemporaryConfirmDown) return Record.Voting;   // in protocol version 1 every confirmation was permanent
-        return Record.Voting with { AbsentSoloNodes = [.. Record.Voting.AbsentSoloNodes.Where(other => other != node)] };
+        return Record.Voting with { AbsentNodesQuorateAlone = [.. Record.Voting.AbsentNodesQuorateAlone.Where(other => other != node)] };
     }
 
-    private bool IsAbsentOrOutdated(NodeId node) => !_present.Exists(present => present.Node == node && !present.IsOutdated);
+    private bool IsAbsentOrOutdated(NodeId node) => !_presentNodes.Exists(present => present.Node == node && !present.IsOutdated);
 }

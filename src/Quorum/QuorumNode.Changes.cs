@@ -11,14 +11,14 @@ namespace Membership.Quorum;
 public sealed partial class QuorumNode
 {
     /// <summary>The maximum number of operator changes that this node may have in progress.</summary>
-    public const int ChangesMax = 64;
+    public const int LocalChangesMax = 64;
 
     private readonly List<LocalChange> _localChanges = [];
     private readonly Queue<Proposal> _proposals = new();
-    private readonly SortedSet<NodeId> _acknowledged = [];
-    private readonly SortedSet<NodeId> _leftCleanly = [];
-    private readonly SortedSet<NodeId> _proposedDownscale = [];
-    private ChangeRound? _round;
+    private readonly SortedSet<NodeId> _acknowledgedNodes = [];
+    private readonly SortedSet<NodeId> _nodesLeftCleanly = [];
+    private readonly SortedSet<NodeId> _downscaleProposedNodes = [];
+    private ChangeRound? _changeRound;
     private ulong _witnessVotingNumber;   // highest configuration number that the witness has persisted, as reported in this view
 
     /// <summary>The highest configuration number accepted from a witness. A higher one comes from a faulty witness and would leave no room for later changes.</summary>
@@ -41,37 +41,37 @@ public sealed partial class QuorumNode
     /// <summary>Proposes an operator's change. The result is reported through <see cref="IQuorumEffects.ChangeDone"/>, possibly before this call returns. A proposal that is lost in a view change is resent in the next view.</summary>
     public void RequestChange(Instant now, QuorumChange change, ulong tag, IQuorumEffects effects)
     {
-        if (_localChanges.Count >= ChangesMax)
+        if (_localChanges.Count >= LocalChangesMax)
         {
-            effects.ChangeDone(tag, $"{ChangesMax} changes are already in progress on this node; try again when they have finished");
+            effects.ChangeDone(tag, $"{LocalChangesMax} changes are already in progress on this node; try again when they have finished");
             return;
         }
 
         _localChanges.Add(new LocalChange(tag, change, !State.IsQuorate));
-        if (_view is not null && !_isSynchronizing) Send(_localChanges[^1], effects);
+        if (_view is not null && !_isSynchronizing) SendLocalChange(_localChanges[^1], effects);
     }
 
     /// <summary>Handles the completion of <see cref="IQuorumEffects.Persist"/> for this record or a later one. Acknowledges the pending configuration if the record contains it.</summary>
     public void OnPersisted(Instant now, QuorumRecord record, IQuorumEffects effects)
     {
-        if (_round is not { IsAcknowledgedLocally: false } round || !record.Pending.Any(round.Voting.IsSame)) return;
+        if (_changeRound is not { IsAcknowledgedLocally: false } round || !record.Pending.Any(round.Voting.IsSame)) return;
         round.IsAcknowledgedLocally = true;
         var writer = BeginMessage(QuorumMessageKind.Acknowledge);
-        writer.UInt64(round.Voting.Number);
+        writer.WriteUInt64(round.Voting.Number);
         effects.Submit(writer.ToArray());
     }
 
     private void ResendLocalChanges(IQuorumEffects effects)
     {
-        foreach (var own in _localChanges) Send(own, effects);
+        foreach (var own in _localChanges) SendLocalChange(own, effects);
     }
 
-    private void Send(LocalChange own, IQuorumEffects effects)
+    private void SendLocalChange(LocalChange own, IQuorumEffects effects)
     {
         var (kind, node, votes) = own.Change switch
         {
             QuorumChange.SetVotes change => (ProposalKind.SetVotes, change.Node, change.Votes),
-            QuorumChange.SetExpected change => (ProposalKind.SetExpected, default, change.Votes),
+            QuorumChange.SetExpectedVotes change => (ProposalKind.SetExpected, default, change.Votes),
             QuorumChange.CancelWaitForAll => (ProposalKind.CancelWaitForAll, default(NodeId), 0UL),
             _ => throw new System.Diagnostics.UnreachableException($"unknown change {own.Change}"),
         };
@@ -81,70 +81,70 @@ public sealed partial class QuorumNode
     private void Propose(ProposalKind kind, ulong tag, NodeId node, ulong votes, bool isForced, IQuorumEffects effects)
     {
         var writer = BeginMessage(QuorumMessageKind.Propose);
-        writer.UInt64(tag);
-        writer.Byte((byte)kind);
-        writer.UInt16(node.Value);
-        writer.UInt64(votes);
-        writer.Byte(isForced ? (byte)1 : (byte)0);
+        writer.WriteUInt64(tag);
+        writer.WriteByte((byte)kind);
+        writer.WriteUInt16(node.Value);
+        writer.WriteUInt64(votes);
+        writer.WriteByte(isForced ? (byte)1 : (byte)0);
         effects.Submit(writer.ToArray());
     }
 
-    private bool OnPropose(Instant now, in Delivery delivery, RingId ring, ref StateReader reader, IQuorumEffects effects)
+    private bool OnChangeProposed(Instant now, in Delivery delivery, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var (tag, kind, node, votes, isForced) = (reader.UInt64(), (ProposalKind)reader.Byte(), new NodeId(reader.UInt16()), reader.UInt64(), reader.Byte());
+        var (tag, kind, node, votes, isForced) = (reader.ReadUInt64(), (ProposalKind)reader.ReadByte(), new NodeId(reader.ReadUInt16()), reader.ReadUInt64(), reader.ReadByte());
         var proposal = new Proposal(delivery.Sender, delivery.SenderIncarnation, tag, kind, node, votes, isForced == 1);
         if (!reader.IsComplete || isForced > 1 || proposal.Kind is < ProposalKind.SetVotes or > ProposalKind.ConfirmDown) return false;
 
         // Members may still differ in state, so they could not validate the proposal identically. The sender resends it after the state exchange.
-        if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransition) return true;
+        if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;
         _proposals.Enqueue(proposal);
         StartNextChange(now, effects);
         return true;
     }
 
-    private bool OnAcknowledge(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
+    private bool OnChangeAcknowledged(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var counter = reader.UInt64();
+        var counter = reader.ReadUInt64();
         if (!reader.IsComplete) return false;
-        if (!IsCurrentRing(ring) || _round is not { } round || round.Voting.Number != counter) return true;
-        if (_acknowledged.Add(sender)) TryCommitRound(now, effects);
+        if (!IsCurrentRing(ring) || _changeRound is not { } round || round.Voting.Number != counter) return true;
+        if (_acknowledgedNodes.Add(sender)) TryCommitChangeRound(now, effects);
         return true;
     }
 
     /// <summary>Handles a member's report that the witness has persisted a configuration number. The current round may be waiting for it.</summary>
     private bool OnWitnessVotingNumberMessage(Instant now, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var number = reader.UInt64();
+        var number = reader.ReadUInt64();
         if (!reader.IsComplete || number > WitnessVotingNumberMax) return false;
         if (!IsCurrentRing(ring)) return true;
         _witnessVotingNumber = Math.Max(_witnessVotingNumber, number);
-        TryCommitRound(now, effects);
-        if (!_isInTransition && !_isSynchronizing) StartNextChange(now, effects);
+        TryCommitChangeRound(now, effects);
+        if (!_isInTransitionalView && !_isSynchronizing) StartNextChange(now, effects);
         return true;
     }
 
     /// <summary>Commits the round's configuration once all members that are not outdated have persisted it. If this partition needs the witness's votes, the witness must have persisted its number too, because the witness may be the only voter shared with a later quorum under the old configuration.</summary>
-    private void TryCommitRound(Instant now, IQuorumEffects effects)
+    private void TryCommitChangeRound(Instant now, IQuorumEffects effects)
     {
-        if (_round is not { } round || _acknowledged.Count < _present.Count(static node => !node.IsOutdated) || (NeedsWitness(round.Voting) && _witnessVotingNumber < round.Voting.Number)) return;
-        var highest = HighestExpectedUnder(round.Voting);
+        if (_changeRound is not { } round || _acknowledgedNodes.Count < _presentNodes.Count(static node => !node.IsOutdated) || (NeedsWitness(round.Voting) && _witnessVotingNumber < round.Voting.Number)) return;
+        var highest = GetHighestExpectedVotes(round.Voting);
         if (round.Voting.VoterSet!.Options.WitnessName != ActiveOptions.WitnessName) (_grantHolders, _witnessVotingNumber) = ([], 0);   // an agreed configuration has a voter set; grants from the previous witness no longer count
-        Persist(Record with { Voting = round.Voting, Pending = [], HighestExpected = highest, EarlierLeases = EarlierLeases(round.Voting) }, effects);
+        PersistRecord(Record with { Voting = round.Voting, Pending = [], HighestExpected = highest, EarlierLeaseDurations = GetEarlierLeaseDurations(round.Voting) }, effects);
         StartEarlierLeasesTimer(now);
-        AbortRound();
-        if (!_isInTransition) Decide(now, effects);
+        AbortChangeRound();
+        if (!_isInTransitionalView) DecideQuorum(now, effects);
         if (round.Origin is { } origin) CompleteProposal(origin, null, effects);
-        if (!_isInTransition) StartNextChange(now, effects);
+        if (!_isInTransitionalView) StartNextChange(now, effects);
     }
 
     /// <summary>
     /// Returns the highest expected votes to record when <paramref name="next"/> commits. While an operator overrides the expected votes, the result follows the override.
     /// Otherwise a new file, which ends the override, would bring back an old, higher value. Before protocol version 3, only a new override lowers the value.
     /// </summary>
-    private ulong HighestExpectedUnder(VotingConfiguration next)
+    private ulong GetHighestExpectedVotes(VotingConfiguration next)
     {
         if (next.Expected == 0) return Record.HighestExpected;
-        if (next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) return QuorumRule.ExpectedUnder(next.VoterSet!.Options, next, 0);   // an agreed configuration has a voter set
+        if (next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) return QuorumRule.GetExpectedVotes(next.VoterSet!.Options, next, 0);   // an agreed configuration has a voter set
         return next.Expected != Record.Voting.Expected ? next.Expected : Record.HighestExpected;
     }
 
@@ -153,46 +153,46 @@ public sealed partial class QuorumNode
     /// <summary>Discards the round and the proposals of a view that has ended. Pending configurations stay in the record.</summary>
     private void DiscardRoundAndProposals()
     {
-        AbortRound();
+        AbortChangeRound();
         _proposals.Clear();
-        _proposedDownscale.Clear();
+        _downscaleProposedNodes.Clear();
     }
 
-    private void AbortRound()
+    private void AbortChangeRound()
     {
-        _round = null;
-        _acknowledged.Clear();
+        _changeRound = null;
+        _acknowledgedNodes.Clear();
     }
 
     /// <summary>Starts the next configuration change, one at a time. Changes left pending by an earlier view come first, then automatic changes, then proposals.</summary>
     private void StartNextChange(Instant now, IQuorumEffects effects)
     {
-        while (_round is null)
+        while (_changeRound is null)
         {
-            if (_isPrimary && Record.Pending.Count > 0) StartRound(UnfinishedChange, null, effects);
-            else if (_isPrimary && FindAutomaticChange(Record.Voting) is { } next) StartRound(next, null, effects);
-            else if (_isPrimary && FindChangeFromFiles() is { } read) StartRound(read, null, effects);
+            if (_isPrimary && Record.Pending.Count > 0) StartChangeRound(UnfinishedChange, null, effects);
+            else if (_isPrimary && FindAutomaticChange(Record.Voting) is { } next) StartChangeRound(next, null, effects);
+            else if (_isPrimary && FindChangeFromFiles() is { } read) StartChangeRound(read, null, effects);
             else if (_isPrimary && FindProtocolUpgrade() is { } newer)
             {
                 _startedProtocolUpgrade = true;
-                StartRound(newer, null, effects);
+                StartChangeRound(newer, null, effects);
             }
-            else if (IsBehindWitness) StartRound(Record.Voting with { Number = NextCounter }, null, effects);
+            else if (IsConfigurationBehindWitness) StartChangeRound(Record.Voting with { Number = NextConfigurationNumber }, null, effects);
             else if (_proposals.TryDequeue(out var proposal)) ProcessProposal(now, proposal, effects);
             else break;
         }
 
-        if (_round is null) ProposeDownscale(effects);
+        if (_changeRound is null) ProposeDownscale(effects);
     }
 
     /// <summary>True if the witness has a higher configuration number than the cluster, which happens when all nodes have lost their state directories. The witness would refuse its votes until the cluster's number catches up.</summary>
-    private bool IsBehindWitness => _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number && IsQuorateWithoutWitness(Record);
+    private bool IsConfigurationBehindWitness => _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number && IsQuorateWithoutWitness(Record);
 
-    private void StartRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
+    private void StartChangeRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
     {
-        _round = new ChangeRound(voting, origin);
+        _changeRound = new ChangeRound(voting, origin);
         var pending = Record.Pending.Any(voting.IsSame) ? Record.Pending : [.. Record.Pending, voting];
-        Persist(Record with { Pending = pending }, effects);
+        PersistRecord(Record with { Pending = pending }, effects);
     }
 
     /// <summary>The configuration that completes what an earlier view left pending: the newest pending one. Among conflicting voter sets with the same number, the winner is already the committed one and only gets a new number.</summary>
@@ -200,30 +200,30 @@ public sealed partial class QuorumNode
     {
         get
         {
-            var newest = Record.Pending[^1].Number > Record.Voting.Number ? Record.Pending[^1] : Record.Voting with { Number = NextCounter };
+            var newest = Record.Pending[^1].Number > Record.Voting.Number ? Record.Pending[^1] : Record.Voting with { Number = NextConfigurationNumber };
             var next = WithAbsentSoloNodes(newest);
-            return next.HasContentOf(newest) ? newest : next with { Number = NextCounter };   // the members differ from those of the view that started the change
+            return next.HasSameContentAs(newest) ? newest : next with { Number = NextConfigurationNumber };   // the members differ from those of the view that started the change
         }
     }
 
     /// <summary>The number for the next configuration. Two partitions that held the witness's votes in turn may not know each other's changes, so each grant has its own range of numbers, above those of all earlier grants.</summary>
-    private ulong NextCounter => Math.Max(
+    private ulong NextConfigurationNumber => Math.Max(
         Math.Max(Record.Pending.Count > 0 ? Record.Pending[^1].Number : Record.Voting.Number, _witnessVotingNumber), (ulong)_grantNumber << VotingConfiguration.GrantNumberShift) + 1;
 
     /// <summary>Returns the configuration that this primary view adopts automatically because of its membership. Returns null if nothing would change or the view would lose quorum.</summary>
     private VotingConfiguration? FindAutomaticChange(VotingConfiguration voting)
     {
         NodeId[] absent = [.. voting.Excluded.Where(node => !IsPresent(node))];
-        var next = WithAbsentSoloNodes(voting with { Number = NextCounter, Excluded = absent });
-        if (ActiveOptions.TieBreaker != TieBreakerKind.None) next = next with { LastPrimaryMembers = [.. _present.Select(node => node.Node)] };
+        var next = WithAbsentSoloNodes(voting with { Number = NextConfigurationNumber, Excluded = absent });
+        if (ActiveOptions.TieBreaker != TieBreakerKind.None) next = next with { LastPrimaryMembers = [.. _presentNodes.Select(node => node.Node)] };
         if (absent.Length == 0 && voting.Excluded.Count > 0)
         {
             // All excluded nodes are back, so expected votes that an operator lowered return to the configured value.
             var configured = next with { Expected = 0 };
-            if (QuorumRule.ExpectedUnder(ActiveOptions, configured, 0) >= voting.Expected) next = configured;
+            if (QuorumRule.GetExpectedVotes(ActiveOptions, configured, 0) >= voting.Expected) next = configured;
         }
 
-        return next.HasContentOf(voting) || !EvaluateQuorum(Record with { Voting = next }).IsQuorate ? null : next;
+        return next.HasSameContentAs(voting) || !EvaluateQuorum(Record with { Voting = next }).IsQuorate ? null : next;
     }
 
     private void ProcessProposal(Instant now, in Proposal proposal, IQuorumEffects effects)
@@ -231,8 +231,8 @@ public sealed partial class QuorumNode
         if (proposal.Kind == ProposalKind.CancelWaitForAll)
         {
             _waitsForAll = _isFresh = false;
-            _present = [.. _present.Select(node => node with { WaitsForAll = false, IsFresh = false })];
-            Decide(now, effects);
+            _presentNodes = [.. _presentNodes.Select(node => node with { WaitsForAll = false, IsFresh = false })];
+            DecideQuorum(now, effects);
             CompleteProposal(proposal, null, effects);
             return;
         }
@@ -241,24 +241,24 @@ public sealed partial class QuorumNode
         {
             // Unlike an operator's cancellation, a timeout confirms nothing about absent nodes. Members without a record still do not count.
             _waitsForAll = false;
-            _present = [.. _present.Select(node => node with { WaitsForAll = false })];
-            Decide(now, effects);
+            _presentNodes = [.. _presentNodes.Select(node => node with { WaitsForAll = false })];
+            DecideQuorum(now, effects);
             return;
         }
 
         var (next, refusal) = ValidateProposal(proposal, effects);
-        if (next is null || next.HasContentOf(Record.Voting)) CompleteProposal(proposal, refusal, effects);
-        else StartRound(next with { Number = NextCounter }, proposal, effects);
+        if (next is null || next.HasSameContentAs(Record.Voting)) CompleteProposal(proposal, refusal, effects);
+        else StartChangeRound(next with { Number = NextConfigurationNumber }, proposal, effects);
     }
 
     private (VotingConfiguration? Next, NodeText? Refusal) ValidateProposal(in Proposal proposal, IQuorumEffects effects)
     {
-        if (Record.Pending.Count >= QuorumRecord.PendingMax)
-            return (null, $"{QuorumRecord.PendingMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
+        if (Record.Pending.Count >= QuorumRecord.PendingConfigurationsMax)
+            return (null, $"{QuorumRecord.PendingConfigurationsMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
         switch (proposal.Kind)
         {
             case ProposalKind.SetVotes: return ValidateSetVotes(proposal.Node, proposal.Votes);
-            case ProposalKind.SetExpected: return ValidateSetExpected(proposal.Votes, proposal.IsForced);
+            case ProposalKind.SetExpected: return ValidateSetExpectedVotes(proposal.Votes, proposal.IsForced);
             case ProposalKind.ExcludeAbsent when ActiveOptions.Mode == QuorumMode.LastManStanding && _isPrimary:
                 return (WithoutNodes(Record.Voting, AbsentVoters()), null);
             case ProposalKind.Downscale when ActiveOptions.AllowDownscale && _isPrimary && AbsentVoters().Contains(proposal.Node):
@@ -282,16 +282,16 @@ public sealed partial class QuorumNode
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
 
-    private (VotingConfiguration? Next, NodeText? Refusal) ValidateSetExpected(ulong expected, bool isForced)
+    private (VotingConfiguration? Next, NodeText? Refusal) ValidateSetExpectedVotes(ulong expected, bool isForced)
     {
         if (ActiveOptions.Mode == QuorumMode.TwoNode) return (null, "expected votes cannot be changed in two-node mode, where a single node has quorum");
-        if (expected > QuorumOptions.ExpectedMax) return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedMax}");
+        if (expected > QuorumOptions.ExpectedVotesMax) return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedVotesMax}");
         if (!_isPrimary && !isForced) return (null, $"quorum was lost after this change was requested ({State.Explanation}); if you are sure that the missing nodes are down, repeat the request");
         var witness = ActiveOptions.Witness == WitnessAlgorithm.None ? 0 : ActiveOptions.WitnessVotes;
         var present = 0UL;
         foreach (var voter in ActiveOptions.Voters)
         {
-            if (IsPresent(voter.Node)) present += Record.Voting.WeightOf(voter);
+            if (IsPresent(voter.Node)) present += Record.Voting.GetAssignedVotes(voter);
         }
 
         if (expected < present + witness || expected <= witness)
@@ -304,7 +304,7 @@ public sealed partial class QuorumNode
         if (!_isPrimary && next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };   // an excluded node that is present again cannot vote in another partition
 
         // Exclude the absent nodes when the expected votes drop. Their votes must not count in another partition as if nothing had changed.
-        if (expected - witness < QuorumRule.ExpectedUnder(ActiveOptions, Record.Voting, Record.HighestExpected)) next = WithoutNodes(next, AbsentVoters());
+        if (expected - witness < QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected)) next = WithoutNodes(next, AbsentVoters());
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
 
@@ -320,9 +320,9 @@ public sealed partial class QuorumNode
         voting with { Excluded = [.. voting.Excluded.Union(nodes).Order()] };
 
     private NodeId[] AbsentVoters() =>
-        [.. ActiveOptions.Voters.Where(voter => Record.Voting.VotesOf(voter) > 0 && !IsPresent(voter.Node)).Select(voter => voter.Node)];
+        [.. ActiveOptions.Voters.Where(voter => Record.Voting.GetEffectiveVotes(voter) > 0 && !IsPresent(voter.Node)).Select(voter => voter.Node)];
 
-    private bool IsPresent(NodeId node) => _present.Exists(present => present.Node == node);
+    private bool IsPresent(NodeId node) => _presentNodes.Exists(present => present.Node == node);
 
     private void CompleteProposal(in Proposal proposal, NodeText? refusal, IQuorumEffects effects)
     {
@@ -334,10 +334,10 @@ public sealed partial class QuorumNode
     /// <summary>Proposes to remove the votes of nodes that left cleanly (allow_downscale). Every member that saw the leave proposes it, and the first proposal takes effect.</summary>
     private void ProposeDownscale(IQuorumEffects effects)
     {
-        if (!ActiveOptions.AllowDownscale || !_isPrimary || _leftCleanly.Count == 0) return;
+        if (!ActiveOptions.AllowDownscale || !_isPrimary || _nodesLeftCleanly.Count == 0) return;
         foreach (var node in AbsentVoters())
         {
-            if (_leftCleanly.Contains(node) && _proposedDownscale.Add(node)) Propose(ProposalKind.Downscale, 0, node, 0, false, effects);
+            if (_nodesLeftCleanly.Contains(node) && _downscaleProposedNodes.Add(node)) Propose(ProposalKind.Downscale, 0, node, 0, false, effects);
         }
     }
 
@@ -350,16 +350,16 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>Proposes to end wait-for-all once this daemon's configured start wait has elapsed. The proposal is repeated in each view until it is delivered.</summary>
-    private void ProposeEndWait(IQuorumEffects effects)
+    private void ProposeEndWaitForAll(IQuorumEffects effects)
     {
-        if (_hasStartWaitElapsed && _waitsForAll) Propose(ProposalKind.EndWait, 0, default, 0, false, effects);
+        if (_hasWaitForAllTimedOut && _waitsForAll) Propose(ProposalKind.EndWait, 0, default, 0, false, effects);
     }
 
     /// <summary>Handles the end of a last-man-standing window without further failures. The member with the lowest id proposes to exclude the absent voters.</summary>
     private void ProposeExcludeAbsent(IQuorumEffects effects)
     {
         _excludeAbsentAt = Instant.Never;
-        if (_isSynchronizing || _isInTransition || !_isPrimary || _present[0].Node != _self) return;
+        if (_isSynchronizing || _isInTransitionalView || !_isPrimary || _presentNodes[0].Node != _self) return;
         Propose(ProposalKind.ExcludeAbsent, 0, default, 0, false, effects);
     }
 }

@@ -18,7 +18,7 @@ public sealed partial class QuorumNode
     private Instant? _carriedExclusiveFrom;
 
     /// <summary>The time that a new primary view waits before it may act exclusively.</summary>
-    private TimeSpan ExclusiveDelay => AddDriftMargin(LongestLeases.Lease);
+    private TimeSpan ExclusiveAccessDelay => AddDriftMargin(LongestLeases.Lease);
 
     /// <summary>Adds the clock drift margin. After the returned time on this node's clock, the lease has expired on every other clock.</summary>
     private static TimeSpan AddDriftMargin(TimeSpan lease) => lease + (lease / QuorumOptions.ClockDriftDivisor);
@@ -27,7 +27,7 @@ public sealed partial class QuorumNode
     public void OnRingConfirmed(RingId ring, Instant since)
     {
         (_confirmedRing, _confirmedSince) = (ring, since);
-        if (_lease is not null) Renew(_lease);
+        if (_lease is not null) RenewLease(_lease);
     }
 
     /// <summary>Records, when a regular view ends, whether all its members move to the next view together.</summary>
@@ -48,8 +48,8 @@ public sealed partial class QuorumNode
         if (!isQuorate || !MayBeExclusive(view)) _lease = null;
         else if (_lease is null)
         {
-            _lease = new QuorumLease(view, _carriedExclusiveFrom ?? now + ExclusiveDelay);
-            Renew(_lease);
+            _lease = new QuorumLease(view, _carriedExclusiveFrom ?? now + ExclusiveAccessDelay);
+            RenewLease(_lease);
         }
 
         _carriedExclusiveFrom = null;
@@ -57,10 +57,10 @@ public sealed partial class QuorumNode
 
     /// <summary>Returns false if an absent node can be quorate alone, as in two-node mode. That node may be acting too, so this view never gets an exclusive lease.</summary>
     private bool MayBeExclusive(View view) => Record.Voting.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking
-        ? QuorateAlone.All(node => Contains(view, node))
+        ? NodesQuorateAlone.All(node => Contains(view, node))
         : ActiveAndPendingOptions.All(options => options.Mode != QuorumMode.TwoNode || view.Members.Count >= options.Voters.Count);
 
-    private void Renew(QuorumLease lease)
+    private void RenewLease(QuorumLease lease)
     {
         if (lease.View.Id.Ring == _confirmedRing) lease.Renew(Min(_confirmedSince + ShortestLeases.Lease, WitnessVotesExpireAt));
     }

@@ -18,7 +18,7 @@ public sealed partial class QuorumNode
     private bool _startedProtocolUpgrade;                                          // this view started the upgrade, so no other partition can have committed it
 
     /// <summary>True if another member uses a protocol version that this node does not support.</summary>
-    private bool IsOutdated => _unsupportedPeerVersion > _supportedProtocolVersion;
+    private bool IsLocalVersionOutdated => _unsupportedPeerVersion > _supportedProtocolVersion;
 
     private void AnnounceProtocolVersion(IQuorumEffects effects)
     {
@@ -26,19 +26,19 @@ public sealed partial class QuorumNode
         _unsupportedPeerVersion = 0;
         if (_supportedProtocolVersion < ProtocolFeatures.VersionNegotiation) return;
         var writer = BeginMessage(QuorumMessageKind.ProtocolVersion);
-        writer.UInt32(_supportedProtocolVersion);
-        writer.UInt32(Record.HighestProtocolVersion);
+        writer.WriteUInt32(_supportedProtocolVersion);
+        writer.WriteUInt32(Record.HighestProtocolVersion);
         effects.Submit(writer.ToArray());
     }
 
     /// <summary>Handles a member's protocol version announcement. Any bytes after the two version numbers come from a newer release and are ignored.</summary>
     private bool OnProtocolVersionMessage(NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var (supported, active) = (reader.UInt32(), reader.UInt32());
+        var (supported, active) = (reader.ReadUInt32(), reader.ReadUInt32());
         if (reader.HasFailed || supported < active) return false;
-        if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransition) return true;
+        if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransitionalView) return true;
         _memberProtocolVersions[sender] = supported;
-        if (IsOutdated || active <= _supportedProtocolVersion) return true;
+        if (IsLocalVersionOutdated || active <= _supportedProtocolVersion) return true;
         _unsupportedPeerVersion = active;
         PublishState(State with { View = _view, IsQuorate = false, Lease = null, IsSynchronizing = true, Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to {_supportedProtocolVersion}: upgrade this daemon" }, effects);
         return true;
@@ -48,9 +48,9 @@ public sealed partial class QuorumNode
     private VotingConfiguration? FindProtocolUpgrade()
     {
         if (ActiveOptions.Voters.Any(voter => !IsPresent(voter.Node))) return null;
-        var supported = _present.Min(node => _memberProtocolVersions.GetValueOrDefault(node.Node));
+        var supported = _presentNodes.Min(node => _memberProtocolVersions.GetValueOrDefault(node.Node));
         if (supported <= Record.Voting.ProtocolVersion) return null;
-        var next = Record.Voting with { Number = NextCounter, ProtocolVersion = supported };
+        var next = Record.Voting with { Number = NextConfigurationNumber, ProtocolVersion = supported };
         return DescribeQuorumLoss(next) is null ? next : null;
     }
 

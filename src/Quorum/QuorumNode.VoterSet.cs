@@ -11,12 +11,12 @@ namespace Membership.Quorum;
 /// </content>
 public sealed partial class QuorumNode
 {
-    private readonly SortedDictionary<NodeId, MemberFile> _files = [];
-    private VoterSet _file;
-    private string _problem = "";
+    private readonly SortedDictionary<NodeId, MemberConfigurationFile> _memberConfigFiles = [];
+    private VoterSet _localFileVoterSet;
+    private string _localFileError = "";
     private ulong _reloadRequest;   // the latest reload request from an operator, completed or not
     private ulong _completedReloadRequest;
-    private MemberFile? _sentFile;   // last sent in this view, possibly not delivered yet; null if nothing was sent
+    private MemberConfigurationFile? _lastSentConfigFile;   // last sent in this view, possibly not delivered yet; null if nothing was sent
     private QuorumRecord? _recordBeforeBootstrap;   // the record without the provisional voter set from the files; null once a voter set is committed
     private Instant _earlierLeasesExpireAt = Instant.Never;
 
@@ -24,14 +24,14 @@ public sealed partial class QuorumNode
     public ClusterConfigurationState Configuration { get; private set; }
 
     /// <summary>True if some peer runs a version that predates replicated voter sets.</summary>
-    public bool HasOlderPeers { get; set; }
+    public bool HasPeersWithoutVoterSets { get; set; }
 
     private VoterSet ActiveVoterSet => Record.Voting.VoterSet!;   // RestoreRecord and AdoptMergedRecord set the voter set
 
     private QuorumOptions ActiveOptions => ActiveVoterSet.Options;
 
     /// <summary>The nodes listed in any member's file. The files arrive in the total order, so all members compute the same list.</summary>
-    private NodeId[] NodesInFiles => [.. _files.Values.SelectMany(static member => NodesListedIn(member.File)).Distinct()];
+    private NodeId[] NodesInConfigFiles => [.. _memberConfigFiles.Values.SelectMany(static member => NodesListedIn(member.File)).Distinct()];
 
     private static IEnumerable<NodeId> NodesListedIn(VoterSet file) => file.Options.Voters.Select(static voter => voter.Node);
 
@@ -44,18 +44,18 @@ public sealed partial class QuorumNode
         set
         {
             field = value;
-            ShortestLeases = ActiveAndPendingOptions.Select(LeaseTimes.From).Aggregate(static (left, right) => left.Shorter(right));
-            LongestLeases = ActiveAndPendingOptions.Select(LeaseTimes.From).Aggregate(value.EarlierLeases, static (left, right) => left.Longer(right));
+            ShortestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From).Aggregate(static (left, right) => left.Shorter(right));
+            LongestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From).Aggregate(value.EarlierLeaseDurations, static (left, right) => left.Longer(right));
         }
     }
 
     /// <summary>The lease durations that a holder may rely on: the shortest among the committed and pending configurations. They can change without a change of quorum state, so callers read them on every token rotation.</summary>
-    public LeaseTimes ShortestLeases { get; private set; }
+    public LeaseDurations ShortestLeases { get; private set; }
 
-    private LeaseTimes LongestLeases { get; set; }
+    private LeaseDurations LongestLeases { get; set; }
 
     /// <summary>Asks every member of the view, including this node, to reload its file through <see cref="IQuorumEffects.ReadFile"/>. The request is lost if the view ends before it is delivered.</summary>
-    /// <param name="request">A random id chosen by the caller. It appears in <see cref="MemberFile.ReloadRequestId"/> for each member that has reloaded.</param>
+    /// <param name="request">A random id chosen by the caller. It appears in <see cref="MemberConfigurationFile.ReloadRequestId"/> for each member that has reloaded.</param>
     /// <param name="effects">Receives the resulting effects.</param>
     public void RequestReload(ulong request, IQuorumEffects effects)
     {
@@ -66,13 +66,13 @@ public sealed partial class QuorumNode
         }
 
         var writer = BeginMessage(QuorumMessageKind.ReadFiles);
-        writer.UInt64(request);
+        writer.WriteUInt64(request);
         effects.Submit(writer.ToArray());
     }
 
-    private bool OnReadFiles(RingId ring, ref StateReader reader, IQuorumEffects effects)
+    private bool OnReloadRequestMessage(RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var request = reader.UInt64();
+        var request = reader.ReadUInt64();
         if (!reader.IsComplete) return false;
         if (!IsCurrentRing(ring)) return true;
         _reloadRequest = request;
@@ -85,38 +85,38 @@ public sealed partial class QuorumNode
     /// <param name="file">The file's voter set, or null if the file has errors. In that case the previous content stays in use.</param>
     /// <param name="problem">The first error in the file; empty if there is none.</param>
     /// <param name="effects">Receives the resulting effects.</param>
-    public void OnFileRead(Instant now, VoterSet? file, string problem, IQuorumEffects effects)
+    public void OnConfigFileReloaded(Instant now, VoterSet? file, string problem, IQuorumEffects effects)
     {
-        (_file, _problem, _completedReloadRequest) = (file ?? _file, problem, _reloadRequest);
-        if (_view is null && _recordBeforeBootstrap is { } known) Record = QuorumReport.WithVoterSets(known, [_file]);
-        if (_view is not null && !_isSynchronizing) SendFile(effects);
+        (_localFileVoterSet, _localFileError, _completedReloadRequest) = (file ?? _localFileVoterSet, problem, _reloadRequest);
+        if (_view is null && _recordBeforeBootstrap is { } known) Record = QuorumReport.WithVoterSets(known, [_localFileVoterSet]);
+        if (_view is not null && !_isSynchronizing) SendConfigFile(effects);
         PublishConfiguration(effects);
     }
 
     /// <summary>Sends this node's file to the members, unless they already have this content or it was already sent in this view.</summary>
-    private void SendFile(IQuorumEffects effects)
+    private void SendConfigFile(IQuorumEffects effects)
     {
-        var current = new MemberFile(_self, _file, _problem, _completedReloadRequest);
-        if (current == (_sentFile ?? _files.GetValueOrDefault(_self))) return;
-        _sentFile = current;
+        var current = new MemberConfigurationFile(_self, _localFileVoterSet, _localFileError, _completedReloadRequest);
+        if (current == (_lastSentConfigFile ?? _memberConfigFiles.GetValueOrDefault(_self))) return;
+        _lastSentConfigFile = current;
         var writer = BeginMessage(QuorumMessageKind.File);
-        writer.Text(_problem);
-        writer.Blob(_file.Bytes);
-        writer.UInt64(_completedReloadRequest);
+        writer.WriteString(_localFileError);
+        writer.WriteBlob(_localFileVoterSet.SerializedBytes);
+        writer.WriteUInt64(_completedReloadRequest);
         effects.Submit(writer.ToArray());
     }
 
-    private bool OnFile(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
+    private bool OnConfigFileMessage(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var problem = reader.Text();
-        var file = VoterSet.Read(reader.Blob());
-        var request = reader.UInt64();
+        var problem = reader.ReadString();
+        var file = VoterSet.Read(reader.ReadBlob());
+        var request = reader.ReadUInt64();
         if (!reader.IsComplete || file is null) return false;
 
-        if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransition) return true;   // the sender resends it after the state exchange
-        _files[sender] = new MemberFile(sender, file, problem, request);
-        if (_recordBeforeBootstrap is { } known) Record = QuorumReport.WithVoterSets(known, _files.Values.Select(member => member.File));
-        Decide(now, effects);
+        if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;   // the sender resends it after the state exchange
+        _memberConfigFiles[sender] = new MemberConfigurationFile(sender, file, problem, request);
+        if (_recordBeforeBootstrap is { } known) Record = QuorumReport.WithVoterSets(known, _memberConfigFiles.Values.Select(member => member.File));
+        DecideQuorum(now, effects);
         StartNextChange(now, effects);
         return true;
     }
@@ -125,7 +125,7 @@ public sealed partial class QuorumNode
     private QuorumRecord RestoreRecord(QuorumRecord record)
     {
         if (record.Epoch == 0 && record.Voting.VoterSet is null) _recordBeforeBootstrap = record;
-        return QuorumReport.WithVoterSets(record, [_file]);
+        return QuorumReport.WithVoterSets(record, [_localFileVoterSet]);
     }
 
     /// <summary>Returns true if the record has no committed voter set and the file omits a member of the last primary view. Such a file describes a different cluster from the one in the record.</summary>
@@ -135,45 +135,45 @@ public sealed partial class QuorumNode
     /// <summary>Returns the configuration that all members' files request. Returns null if the files differ, if it is already active, or if this view would not be quorate under it.</summary>
     private VotingConfiguration? FindChangeFromFiles()
     {
-        if (FindCommonFile() is not { } file || file == ActiveVoterSet) return null;
+        if (FindAgreedVoterSet() is not { } file || file == ActiveVoterSet) return null;
         var next = CreateVotingFromFile(file);
         return EvaluateQuorum(Record with { Voting = next }).IsQuorate ? next : null;
     }
 
-    private VoterSet? FindCommonFile()
+    private VoterSet? FindAgreedVoterSet()
     {
-        if (_files.Count == 0 || _view!.Members.Any(member => !_files.ContainsKey(member.Node))) return null;   // only called within a view
-        var first = _files.Values.First().File;
-        return _files.Values.All(member => member.File == first && member.Problem.Length == 0) ? first : null;
+        if (_memberConfigFiles.Count == 0 || _view!.Members.Any(member => !_memberConfigFiles.ContainsKey(member.Node))) return null;   // only called within a view
+        var first = _memberConfigFiles.Values.First().File;
+        return _memberConfigFiles.Values.All(member => member.File == first && member.Problem.Length == 0) ? first : null;
     }
 
-    private VotingConfiguration CreateVotingFromFile(VoterSet file) => WithAbsentSoloNodes(Record.Voting.WithVoterSet(file, ActiveOptions, [.. _present.Select(static node => node.Node)]) with { Number = NextCounter });
+    private VotingConfiguration CreateVotingFromFile(VoterSet file) => WithAbsentSoloNodes(Record.Voting.WithVoterSet(file, ActiveOptions, [.. _presentNodes.Select(static node => node.Node)]) with { Number = NextConfigurationNumber });
 
     private void PublishConfiguration(IQuorumEffects effects)
     {
-        var waitReason = _view is null || _isSynchronizing || _isInTransition ? Configuration.WaitExplanation : DescribeWaitReason();
+        var waitReason = _view is null || _isSynchronizing || _isInTransitionalView ? Configuration.WaitExplanation : DescribeWaitReason();
         var upcoming = Record.Pending.Select(voting => voting.VoterSet!).Where(voterSet => voterSet != ActiveVoterSet).ToList();   // RestoreRecord and AdoptMergedRecord set the voter set
-        if (_view is not null && _isPrimary && FindCommonFile() is { } file && file != ActiveVoterSet && !upcoming.Contains(file)) upcoming.Add(file);
-        var state = new ClusterConfigurationState(ActiveVoterSet, upcoming, [.. _files.Values], waitReason) { Nodes = NodesToReach(upcoming) };
-        if (state.IsSame(Configuration)) return;
+        if (_view is not null && _isPrimary && FindAgreedVoterSet() is { } file && file != ActiveVoterSet && !upcoming.Contains(file)) upcoming.Add(file);
+        var state = new ClusterConfigurationState(ActiveVoterSet, upcoming, [.. _memberConfigFiles.Values], waitReason) { RequiredNodes = NodesToReach(upcoming) };
+        if (state.HasSameContent(Configuration)) return;
         Configuration = state;
         effects.ConfigurationChanged(state);
     }
 
     private NodeId[] NodesToReach(IEnumerable<VoterSet> upcoming) =>
-        [.. (State is { IsQuorate: true } ? upcoming : upcoming.Append(_file)).Append(ActiveVoterSet).SelectMany(voterSet => voterSet.Options.Voters).Select(voter => voter.Node).Distinct().Order()];
+        [.. (State is { IsQuorate: true } ? upcoming : upcoming.Append(_localFileVoterSet)).Append(ActiveVoterSet).SelectMany(voterSet => voterSet.Options.Voters).Select(voter => voter.Node).Distinct().Order()];
 
     private NodeText DescribeWaitReason()
     {
         if (_recordBeforeBootstrap is not null) return $"no configuration is active yet, because this partition has never had quorum{DescribeAbsentListedNodes()}";
-        if (!_isPrimary && _present.Find(static node => node.IsFresh) is { IsFresh: true } fresh && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
+        if (!_isPrimary && _presentNodes.Find(static node => node.IsFresh) is { IsFresh: true } fresh && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
             return $"node {fresh.Node} has no saved cluster state, so its votes count only when every node listed in any configuration file is present{absentListed}";
-        if (_files.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0) && _files.Count == _view!.Members.Count) return "";   // only called within a view
-        if (_files.Values.FirstOrDefault(member => member.Problem.Length > 0) is { } broken) return $"the configuration file of node {broken.Node} has errors: {broken.Problem}";
-        var withoutFile = _view!.Members.Where(member => !_files.ContainsKey(member.Node)).Select(member => member.Node).ToList();
-        if (withoutFile.Count > 0 && _files.Values.All(member => member.File == ActiveVoterSet)) return "";
-        if (withoutFile.Count > 0) return $"{NodeText.Nodes(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
-        if (FindCommonFile() is not { } file) return $"the configuration files differ: {NodeText.Join("; ", _files.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
+        if (_memberConfigFiles.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0) && _memberConfigFiles.Count == _view!.Members.Count) return "";   // only called within a view
+        if (_memberConfigFiles.Values.FirstOrDefault(member => member.Problem.Length > 0) is { } broken) return $"the configuration file of node {broken.Node} has errors: {broken.Problem}";
+        var withoutFile = _view!.Members.Where(member => !_memberConfigFiles.ContainsKey(member.Node)).Select(member => member.Node).ToList();
+        if (withoutFile.Count > 0 && _memberConfigFiles.Values.All(member => member.File == ActiveVoterSet)) return "";
+        if (withoutFile.Count > 0) return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
+        if (FindAgreedVoterSet() is not { } file) return $"the configuration files differ: {NodeText.Join("; ", _memberConfigFiles.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
         if (Record.Pending.Count > 0) return "the configuration change is in progress";
         if (!_isPrimary) return "all nodes in this partition have the same new configuration file; it will be applied when the partition has quorum";
         return $"all members have the same new configuration file, but they would not have quorum under it: {EvaluateQuorum(Record with { Voting = CreateVotingFromFile(file) }).Explanation}";
@@ -183,33 +183,33 @@ public sealed partial class QuorumNode
     private NodeText DescribeAbsentListedNodes()
     {
         List<NodeText> clauses = [];
-        foreach (var member in _files.Values)
+        foreach (var member in _memberConfigFiles.Values)
         {
-            NodeId[] absent = [.. NodesListedIn(member.File).Where(node => !Contains(_view!, node) && _files.Values.Any(other => !NodesListedIn(other.File).Contains(node)))];   // only called within a view
-            if (absent.Length > 0) clauses.Add($"; the file of node {member.Node} lists {NodeText.Nodes(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
+            NodeId[] absent = [.. NodesListedIn(member.File).Where(node => !Contains(_view!, node) && _memberConfigFiles.Values.Any(other => !NodesListedIn(other.File).Contains(node)))];   // only called within a view
+            if (absent.Length > 0) clauses.Add($"; the file of node {member.Node} lists {NodeText.FromNodeList(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
         }
 
         return NodeText.Join("", clauses);
     }
 
-    private NodeText DescribeFileGroup(IGrouping<VoterSet?, MemberFile> members) =>
-        $"{NodeText.Nodes([.. members.Select(member => member.Node)])} {(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
+    private NodeText DescribeFileGroup(IGrouping<VoterSet?, MemberConfigurationFile> members) =>
+        $"{NodeText.FromNodeList([.. members.Select(member => member.Node)])} {(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
 
     /// <summary>Returns the earlier lease durations if they are longer than those of <paramref name="next"/>, because a node outside the view may still hold such a lease. Otherwise returns zero.</summary>
-    private LeaseTimes EarlierLeases(VotingConfiguration next)
+    private LeaseDurations GetEarlierLeaseDurations(VotingConfiguration next)
     {
-        var times = LeaseTimes.From(next.VoterSet!.Options);   // an agreed configuration has a voter set
+        var times = LeaseDurations.From(next.VoterSet!.Options);   // an agreed configuration has a voter set
         return LongestLeases.Longer(times) == times ? default : LongestLeases;
     }
 
     /// <summary>Starts the timer after which all leases of the earlier, longer duration have expired, allowing for clock drift. Until then this node waits by the longer duration. The quorum lease is the longest lease, because link_down is shorter than the token timeout.</summary>
     private void StartEarlierLeasesTimer(Instant now) =>
-        _earlierLeasesExpireAt = Record.EarlierLeases == default ? Instant.Never : now + AddDriftMargin(Record.EarlierLeases.Lease);
+        _earlierLeasesExpireAt = Record.EarlierLeaseDurations == default ? Instant.Never : now + AddDriftMargin(Record.EarlierLeaseDurations.Lease);
 
     private void ClearEarlierLeases(IQuorumEffects effects)
     {
         _earlierLeasesExpireAt = Instant.Never;
-        if (_isFresh) Record = Record with { EarlierLeases = default };
-        else Persist(Record with { EarlierLeases = default }, effects);
+        if (_isFresh) Record = Record with { EarlierLeaseDurations = default };
+        else PersistRecord(Record with { EarlierLeaseDurations = default }, effects);
     }
 }

@@ -19,42 +19,42 @@ public sealed partial class QuorumNode
     private SortedSet<NodeId> _grantHolders = [];
     private uint _grantNumber;
     private uint _minimumEra;
-    private uint _lastGrantElsewhere = UnknownGrant;
+    private uint _lastGrantWithoutMembers = UnknownGrant;
     private bool _dependsOnWitness;
     private bool _hasAnnouncedGrant;
     private Instant _grantExpiresAt = Instant.Never;
-    private Instant _withdrawalDeadline = Instant.Never;
+    private Instant _grantWithdrawalDeadline = Instant.Never;
 
     /// <summary>The time at which this partition loses the witness's votes, as far as this node knows. <see cref="Instant.Never"/> if the partition does not need them, or if another member also holds the grant.</summary>
     public Instant WitnessVotesExpireAt => _dependsOnWitness && _grantHolders.Count == 1 && _grantHolders.Contains(_self) ? _grantExpiresAt : Instant.Never;
 
     /// <summary>Handles the witness's response to this node, including each renewal. Null means that the session or its lease has ended.</summary>
-    public void OnWitness(Instant now, WitnessResponse? response, IQuorumEffects effects)
+    public void OnWitnessResponse(Instant now, WitnessResponse? response, IQuorumEffects effects)
     {
         if (_view is null || (ActiveOptions.Witness == WitnessAlgorithm.None && response is not null)) return;   // the grant of a removed witness can still be withdrawn
-        var isGranted = response is { IsGranted: true } && response.Ring == _view.Id.Ring && now < response.Until;
-        _grantExpiresAt = isGranted ? response!.Until : Min(_grantExpiresAt, now);   // isGranted implies a response
+        var isGranted = response is { IsGranted: true } && response.Ring == _view.Id.Ring && now < response.ExpiresAt;
+        _grantExpiresAt = isGranted ? response!.ExpiresAt : Min(_grantExpiresAt, now);   // isGranted implies a response
         if (isGranted == _hasAnnouncedGrant) return;
         _hasAnnouncedGrant = isGranted;
-        _withdrawalDeadline = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
+        _grantWithdrawalDeadline = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
         if (isGranted && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessGrantHistory)
         {
             var elsewhere = BeginMessage(QuorumMessageKind.LastGrantElsewhere);
-            elsewhere.UInt32(response!.LastGrantElsewhere is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
+            elsewhere.WriteUInt32(response!.LastGrantWithoutNode is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
             effects.Submit(elsewhere.ToArray());
         }
 
         var writer = BeginMessage(QuorumMessageKind.Witness);
-        writer.Byte(isGranted ? (byte)1 : (byte)0);
-        writer.UInt32((uint)(response?.Epoch ?? 0));
-        writer.UInt32((uint)(response?.Era ?? 0));
+        writer.WriteByte(isGranted ? (byte)1 : (byte)0);
+        writer.WriteUInt32((uint)(response?.Epoch ?? 0));
+        writer.WriteUInt32((uint)(response?.Era ?? 0));
         effects.Submit(writer.ToArray());
     }
 
     /// <summary>Withdraws this node's grant if it has expired, without waiting for the witness client to report it. Called before any other input.</summary>
-    public void ExpireGrant(Instant now, IQuorumEffects effects)
+    public void WithdrawExpiredGrant(Instant now, IQuorumEffects effects)
     {
-        if (_hasAnnouncedGrant && now >= _grantExpiresAt) OnWitness(now, null, effects);
+        if (_hasAnnouncedGrant && now >= _grantExpiresAt) OnWitnessResponse(now, null, effects);
     }
 
     /// <summary>Announces that the witness has persisted this configuration number or a higher one. From then on the witness refuses its votes to partitions that know only older configurations.</summary>
@@ -62,7 +62,7 @@ public sealed partial class QuorumNode
     {
         if (_view is null || number <= _witnessVotingNumber || number > WitnessVotingNumberMax) return;
         var writer = BeginMessage(QuorumMessageKind.WitnessVotingNumber);
-        writer.UInt64(number);
+        writer.WriteUInt64(number);
         effects.Submit(writer.ToArray());
     }
 
@@ -70,21 +70,21 @@ public sealed partial class QuorumNode
     {
         _grantHolders.Clear();
         _hasAnnouncedGrant = _dependsOnWitness = false;
-        _withdrawalDeadline = Instant.Never;
-        (_grantNumber, _minimumEra, _lastGrantElsewhere, _witnessVotingNumber) = (0, 0, UnknownGrant, 0);
+        _grantWithdrawalDeadline = Instant.Never;
+        (_grantNumber, _minimumEra, _lastGrantWithoutMembers, _witnessVotingNumber) = (0, 0, UnknownGrant, 0);
     }
 
     private bool OnWitnessMessage(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var granted = reader.Byte();
-        var (grant, era) = (reader.UInt32(), reader.UInt32());
+        var granted = reader.ReadByte();
+        var (grant, era) = (reader.ReadUInt32(), reader.ReadUInt32());
         if (!reader.IsComplete || granted > 1) return false;
-        if (!IsCurrentRing(ring) || _isInTransition) return true;
+        if (!IsCurrentRing(ring) || _isInTransitionalView) return true;
         if (granted == 0)
         {
-            if (sender == _self) _withdrawalDeadline = Instant.Never;
+            if (sender == _self) _grantWithdrawalDeadline = Instant.Never;
             _grantHolders.Remove(sender);
-            if (_grantHolders.Count == 0) _lastGrantElsewhere = UnknownGrant;   // another partition may get the votes now
+            if (_grantHolders.Count == 0) _lastGrantWithoutMembers = UnknownGrant;   // another partition may get the votes now
         }
         else
         {
@@ -93,7 +93,7 @@ public sealed partial class QuorumNode
         }
 
         if (_isSynchronizing) return true;
-        Decide(now, effects);
+        DecideQuorum(now, effects);
         StartNextChange(now, effects);
         return true;
     }
@@ -101,41 +101,41 @@ public sealed partial class QuorumNode
     /// <summary>Handles a member's report of the latest grant that excluded it. The minimum is kept and one report is enough, because a grant that no member knows of excluded all of them.</summary>
     private bool OnLastGrantElsewhereMessage(RingId ring, ref StateReader reader)
     {
-        var number = reader.UInt32();
+        var number = reader.ReadUInt32();
         if (!reader.IsComplete) return false;
-        if (IsCurrentRing(ring) && !_isInTransition) _lastGrantElsewhere = Math.Min(_lastGrantElsewhere, number);
+        if (IsCurrentRing(ring) && !_isInTransitionalView) _lastGrantWithoutMembers = Math.Min(_lastGrantWithoutMembers, number);
         return true;
     }
 
     private bool IsQuorateWithoutWitness(QuorumRecord record) =>
-        QuorumRule.Decide(new QuorumInput(ActiveOptions, record, _present, IsWitnessGranted: false) { NodesInFiles = NodesInFiles }).IsQuorate;
+        QuorumRule.Decide(new QuorumInput(ActiveOptions, record, _presentNodes, IsWitnessGranted: false) { NodesInConfigurationFiles = NodesInConfigFiles }).IsQuorate;
 
     /// <summary>Returns the record for a view that is about to become primary. It holds the latest grant that any member knows of, and the absent nodes that may have been in a primary view unknown to the members.</summary>
     private QuorumRecord WithGrantHistory(QuorumRecord record)
     {
         if (record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory) return record;
-        var newest = _present.Max(static node => node.GrantNumber);
-        var unaccounted = _present.Where(node => node.GrantNumber == newest).SelectMany(static node => node.UnaccountedNodes);   // members with an older grant may list nodes that others have met since
-        if (_lastGrantElsewhere > newest && !IsQuorateWithoutWitness(record)) unaccounted = unaccounted.Concat(ActiveAndPendingOptions.SelectMany(static options => options.Voters).Select(static voter => voter.Node));
-        return record with { GrantNumber = Math.Max(newest, _grantNumber), UnaccountedNodes = [.. unaccounted.Distinct().Where(IsAbsentOrOutdated).Order()] };
+        var newest = _presentNodes.Max(static node => node.WitnessGrantNumber);
+        var unaccounted = _presentNodes.Where(node => node.WitnessGrantNumber == newest).SelectMany(static node => node.UnaccountedNodes);   // members with an older grant may list nodes that others have met since
+        if (_lastGrantWithoutMembers > newest && !IsQuorateWithoutWitness(record)) unaccounted = unaccounted.Concat(ActiveAndPendingOptions.SelectMany(static options => options.Voters).Select(static voter => voter.Node));
+        return record with { WitnessGrantNumber = Math.Max(newest, _grantNumber), UnaccountedNodes = [.. unaccounted.Distinct().Where(IsAbsentOrOutdated).Order()] };
     }
 
     /// <summary>Copies the record's grant history to all members, because the members of a primary view share it.</summary>
-    private void ShareGrantHistory() => _present = [.. _present.Select(node => node with { GrantNumber = Record.GrantNumber, UnaccountedNodes = Record.UnaccountedNodes })];
+    private void ShareGrantHistory() => _presentNodes = [.. _presentNodes.Select(node => node with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes })];
 
     /// <summary>Persists the number of a grant that the witness gave to a view that was already primary.</summary>
-    private void RecordGrant(IQuorumEffects effects)
+    private void PersistWitnessGrant(IQuorumEffects effects)
     {
-        if (Record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory || _grantNumber <= Record.GrantNumber) return;
-        Persist(Record with { GrantNumber = _grantNumber }, effects);
+        if (Record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory || _grantNumber <= Record.WitnessGrantNumber) return;
+        PersistRecord(Record with { WitnessGrantNumber = _grantNumber }, effects);
         ShareGrantHistory();
     }
 
     private void RemoveUnaccountedNode(NodeId node, IQuorumEffects effects)
     {
         if (!Record.UnaccountedNodes.Contains(node)) return;
-        Persist(Record with { UnaccountedNodes = [.. Record.UnaccountedNodes.Where(other => other != node)] }, effects);
+        PersistRecord(Record with { UnaccountedNodes = [.. Record.UnaccountedNodes.Where(other => other != node)] }, effects);
         ShareGrantHistory();
-        PublishState(State with { MayHaveActed = Record.UnaccountedNodes }, effects);
+        PublishState(State with { PossiblyActiveAbsentNodes = Record.UnaccountedNodes }, effects);
     }
 }

@@ -15,31 +15,31 @@ public sealed partial class QuorumNode
     private readonly ulong _incarnation;
     private readonly SortedDictionary<NodeId, QuorumReport> _reports = [];
     private bool _isFresh;
-    private readonly TimeSpan _startWait;
+    private readonly TimeSpan _waitForAllTimeout;
     private bool _waitsForAll;
-    private Instant _startWaitEndsAt = Instant.Never;
-    private bool _hasStartWaitElapsed;
+    private Instant _waitForAllEndsAt = Instant.Never;
+    private bool _hasWaitForAllTimedOut;
     private View? _view;
-    private bool _isInTransition;
+    private bool _isInTransitionalView;
     private bool _isSynchronizing;
     private bool _isPrimary;
-    private List<PresentNode> _present = [];
+    private List<PresentNode> _presentNodes = [];
 
     /// <param name="options">The validated options from this node's configuration file.</param>
     /// <param name="incarnation">The short incarnation id of this daemon run.</param>
     /// <param name="record">The record persisted by an earlier run; null on the first start.</param>
-    /// <param name="text">The cluster-wide part of the configuration file; see <see cref="VoterSet.Text"/>.</param>
+    /// <param name="text">The cluster-wide part of the configuration file; see <see cref="VoterSet.ClusterConfigurationText"/>.</param>
     public QuorumNode(QuorumOptions options, ulong incarnation, QuorumRecord? record, string text = "")
     {
         _self = options.Self;
         _supportedProtocolVersion = options.SupportedProtocolVersion;
         _incarnation = incarnation;
-        _file = new VoterSet(options, text);
+        _localFileVoterSet = new VoterSet(options, text);
         Record = RestoreRecord(record ?? QuorumRecord.Empty);
-        _isFresh = record is null or { Epoch: 0 } || FileContradictsRecord(_file, record);
+        _isFresh = record is null or { Epoch: 0 } || FileContradictsRecord(_localFileVoterSet, record);
         _waitsForAll = ActiveOptions.WaitForAll;
-        _startWait = options.StartWait;
-        Configuration = new ClusterConfigurationState(ActiveVoterSet, [], [], "") { Nodes = NodesToReach(Record.Pending.Select(voting => voting.VoterSet!)) };   // RestoreRecord set the voter sets
+        _waitForAllTimeout = options.WaitForAllTimeout;
+        Configuration = new ClusterConfigurationState(ActiveVoterSet, [], [], "") { RequiredNodes = NodesToReach(Record.Pending.Select(voting => voting.VoterSet!)) };   // RestoreRecord set the voter sets
         var decision = QuorumRule.Decide(new QuorumInput(ActiveOptions, Record, [], false));
         State = CreateState(null, decision with { IsQuorate = false, Explanation = "this node has not formed a view yet" }, true);
     }
@@ -51,27 +51,27 @@ public sealed partial class QuorumNode
     public long MalformedCount { get; private set; }
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
-    public Instant NextDeadline => Min(Min(_startWaitEndsAt, _hasAnnouncedGrant ? _grantExpiresAt : _withdrawalDeadline), Min(_excludeAbsentAt, _earlierLeasesExpireAt));
+    public Instant NextDeadline => Min(Min(_waitForAllEndsAt, _hasAnnouncedGrant ? _grantExpiresAt : _grantWithdrawalDeadline), Min(_excludeAbsentAt, _earlierLeasesExpireAt));
 
     /// <summary>Handles a regular or transitional view at its position in the total order.</summary>
     public void OnView(Instant now, View view, IQuorumEffects effects)
     {
-        if (view.Transitional)
+        if (view.IsTransitional)
         {
-            _isInTransition = true;
+            _isInTransitionalView = true;
             RecordTransition(view);
-            foreach (var member in view.LeftCleanly) _leftCleanly.Add(member.Node);
+            foreach (var member in view.LeftCleanly) _nodesLeftCleanly.Add(member.Node);
             return;
         }
 
-        if (_view is null && _startWait > TimeSpan.Zero) _startWaitEndsAt = now + _startWait;
+        if (_view is null && _waitForAllTimeout > TimeSpan.Zero) _waitForAllEndsAt = now + _waitForAllTimeout;
         var isAlreadySynchronized = _view is not null && !_isSynchronizing && view.Joined.Count == 0;
         var wasQuorate = State.IsQuorate;
         ResetLease(view, wasQuorate);
         BeginView(view);
         if (isAlreadySynchronized)
         {
-            _present = [.. _present.Where(node => Contains(view, node.Node)).Select(node => node with { WasQuorate = wasQuorate })];
+            _presentNodes = [.. _presentNodes.Where(node => Contains(view, node.Node)).Select(node => node with { WasQuorate = wasQuorate })];
             OnStateSynchronized(now, effects);
         }
         else BeginStateExchange(view, wasQuorate, effects);
@@ -85,16 +85,16 @@ public sealed partial class QuorumNode
     {
         if (_view is null) return;
         var reader = new StateReader(payload);
-        var kind = (QuorumMessageKind)reader.Byte();
-        var ring = reader.Ring();
+        var kind = (QuorumMessageKind)reader.ReadByte();
+        var ring = reader.ReadRingId();
         var isWellFormed = kind switch
         {
             QuorumMessageKind.Report => OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: false), effects),
             QuorumMessageKind.FullReport => OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: true), effects),
-            QuorumMessageKind.ReadFiles => OnReadFiles(ring, ref reader, effects),
-            QuorumMessageKind.File => OnFile(now, delivery.Sender, ring, ref reader, effects),
-            QuorumMessageKind.Propose => OnPropose(now, delivery, ring, ref reader, effects),
-            QuorumMessageKind.Acknowledge => OnAcknowledge(now, delivery.Sender, ring, ref reader, effects),
+            QuorumMessageKind.ReadFiles => OnReloadRequestMessage(ring, ref reader, effects),
+            QuorumMessageKind.File => OnConfigFileMessage(now, delivery.Sender, ring, ref reader, effects),
+            QuorumMessageKind.Propose => OnChangeProposed(now, delivery, ring, ref reader, effects),
+            QuorumMessageKind.Acknowledge => OnChangeAcknowledged(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.Witness => OnWitnessMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.WitnessVotingNumber => OnWitnessVotingNumberMessage(now, ring, ref reader, effects),
             QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory => OnLastGrantElsewhereMessage(ring, ref reader),
@@ -109,18 +109,18 @@ public sealed partial class QuorumNode
     /// <summary>Handles expired timers. Early or repeated calls have no effect.</summary>
     public void OnTick(Instant now, IQuorumEffects effects)
     {
-        ExpireGrant(now, effects);
-        if (now >= _withdrawalDeadline)
+        WithdrawExpiredGrant(now, effects);
+        if (now >= _grantWithdrawalDeadline)
         {
-            _withdrawalDeadline = Instant.Never;
+            _grantWithdrawalDeadline = Instant.Never;
             effects.ReformRing();
         }
 
         if (now >= _excludeAbsentAt) ProposeExcludeAbsent(effects);
         if (now >= _earlierLeasesExpireAt) ClearEarlierLeases(effects);
-        if (now < _startWaitEndsAt) return;
-        (_startWaitEndsAt, _hasStartWaitElapsed) = (Instant.Never, true);
-        if (_view is not null && !_isSynchronizing && !_isInTransition) ProposeEndWait(effects);
+        if (now < _waitForAllEndsAt) return;
+        (_waitForAllEndsAt, _hasWaitForAllTimedOut) = (Instant.Never, true);
+        if (_view is not null && !_isSynchronizing && !_isInTransitionalView) ProposeEndWaitForAll(effects);
     }
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;
@@ -130,34 +130,34 @@ public sealed partial class QuorumNode
     private StateWriter BeginMessage(QuorumMessageKind kind)
     {
         var writer = new StateWriter();
-        writer.Byte((byte)kind);
-        writer.Ring(_view!.Id.Ring); // only called within a view
+        writer.WriteByte((byte)kind);
+        writer.WriteRingId(_view!.Id.Ring); // only called within a view
         return writer;
     }
 
     private void BeginView(View view)
     {
         _view = view;
-        foreach (var gone in _files.Keys.Where(node => !Contains(view, node)).ToList()) _files.Remove(gone);
-        _isInTransition = _isSynchronizing = _isPrimary = _startedProtocolUpgrade = false;
+        foreach (var gone in _memberConfigFiles.Keys.Where(node => !Contains(view, node)).ToList()) _memberConfigFiles.Remove(gone);
+        _isInTransitionalView = _isSynchronizing = _isPrimary = _startedProtocolUpgrade = false;
         _reports.Clear();
         ResetWitnessState();
-        _proposedDown.Clear();
-        _sentFile = null;
+        _proposedDownConfirmations.Clear();
+        _lastSentConfigFile = null;
         _excludeAbsentAt = Instant.Never;
         DiscardRoundAndProposals();
-        _leftCleanly.RemoveWhere(node => Contains(view, node));
+        _nodesLeftCleanly.RemoveWhere(node => Contains(view, node));
     }
 
     private void BeginStateExchange(View view, bool wasQuorate, IQuorumEffects effects)
     {
         _isSynchronizing = true;
         AnnounceProtocolVersion(effects);
-        var report = new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { File = _file };
+        var report = new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { FileVoterSet = _localFileVoterSet };
         var full = BeginMessage(QuorumMessageKind.FullReport);
-        report.WriteFull(full);
+        report.WriteWithVoterSets(full);
         effects.Submit(full.ToArray());
-        if (HasOlderPeers && Record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation)
+        if (HasPeersWithoutVoterSets && Record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation)
         {
             var plain = BeginMessage(QuorumMessageKind.Report);
             report.Write(plain);
@@ -166,22 +166,22 @@ public sealed partial class QuorumNode
 
         // Local state is enough to detect that quorum is lost. Gaining quorum requires the reports of all members.
         PresentNode[] present = [.. view.Members.Select(member => new PresentNode(member.Node, false, wasQuorate, false))];
-        var decision = QuorumRule.Decide(new QuorumInput(ActiveOptions, Record, present, false) { NodesInFiles = NodesInFiles });
+        var decision = QuorumRule.Decide(new QuorumInput(ActiveOptions, Record, present, false) { NodesInConfigurationFiles = NodesInConfigFiles });
         if (wasQuorate && !decision.IsQuorate) PublishState(CreateState(view, decision, true), effects);
-        else State = State with { IsSynchronizing = true, Outdated = [], NodesBlockingUpgrade = [] };
+        else State = State with { IsSynchronizing = true, OutdatedMembers = [], NodesBlockingUpgrade = [] };
     }
 
     private bool OnReport(Instant now, NodeId sender, RingId ring, QuorumReport? report, IQuorumEffects effects)
     {
         if (report is null || report.Record.HighestProtocolVersion > _supportedProtocolVersion) return false;   // a release without that protocol version could not parse the report either
-        if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransition || IsOutdated) return true;
+        if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransitionalView || IsLocalVersionOutdated) return true;
         if (!_reports.TryAdd(sender, report) || _reports.Count < _view!.Members.Count) return true;
         _isSynchronizing = false;
         var record = QuorumReport.Merge(_reports.Values);
-        _present = [.. _reports.Select(pair => new PresentNode(pair.Key, pair.Value.WaitsForAll, pair.Value.WasQuorate, pair.Value.IsFresh, _memberProtocolVersions.GetValueOrDefault(pair.Key) < record.HighestProtocolVersion) { GrantNumber = pair.Value.Record.GrantNumber, UnaccountedNodes = pair.Value.Record.UnaccountedNodes })];
+        _presentNodes = [.. _reports.Select(pair => new PresentNode(pair.Key, pair.Value.WaitsForAll, pair.Value.WasQuorate, pair.Value.IsFresh, _memberProtocolVersions.GetValueOrDefault(pair.Key) < record.HighestProtocolVersion) { WitnessGrantNumber = pair.Value.Record.WitnessGrantNumber, UnaccountedNodes = pair.Value.Record.UnaccountedNodes })];
         foreach (var (node, memberReport) in _reports)
         {
-            if (memberReport.File is { } file) _files[node] = new MemberFile(node, file, "", 0);
+            if (memberReport.FileVoterSet is { } file) _memberConfigFiles[node] = new MemberConfigurationFile(node, file, "", 0);
         }
 
         AdoptMergedRecord(now, record, effects);
@@ -192,26 +192,26 @@ public sealed partial class QuorumNode
     /// <summary>Decides quorum and resumes outstanding work. Called once all members of the view have the same state.</summary>
     private void OnStateSynchronized(Instant now, IQuorumEffects effects)
     {
-        Decide(now, effects);
-        SendFile(effects);
+        DecideQuorum(now, effects);
+        SendConfigFile(effects);
         ResendLocalChanges(effects);
-        ProposeEndWait(effects);
+        ProposeEndWaitForAll(effects);
         StartNextChange(now, effects);
     }
 
-    private void Decide(Instant now, IQuorumEffects effects)
+    private void DecideQuorum(Instant now, IQuorumEffects effects)
     {
         var decision = EvaluateQuorum(Record);
         if (decision.IsQuorate)
         {
             if (!_isPrimary) BecomePrimary(effects);
-            RecordGrant(effects);
+            PersistWitnessGrant(effects);
             decision = EvaluateQuorum(Record);
             Invariant.Holds(decision.IsQuorate, "QUORUM-2", $"{decision.Votes} of {decision.Expected} votes, needed {decision.Needed}");
-            TrackHighestExpected(effects);
+            TrackHighestExpectedVotes(effects);
         }
 
-        if (_isPrimary && !decision.IsQuorate) AbortRound();   // a change started with the witness's votes must not commit without them; it stays pending
+        if (_isPrimary && !decision.IsQuorate) AbortChangeRound();   // a change started with the witness's votes must not commit without them; it stays pending
         _isPrimary = decision.IsQuorate;
         _dependsOnWitness = _isPrimary && _grantHolders.Count > 0 && !IsQuorateWithoutWitness(Record);
         UpdateLease(now, _view!, _isPrimary); // decided only within a view
@@ -220,9 +220,9 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>The input of the current quorum decision. Pass a modified copy to <see cref="QuorumRule.Decide"/> to evaluate a different membership.</summary>
-    public QuorumInput Input => new(ActiveOptions, Record, _present, _grantHolders.Count > 0) { NodesInFiles = NodesInFiles, GrantedTo = [.. _grantHolders] };
+    public QuorumInput DecisionInput => new(ActiveOptions, Record, _presentNodes, _grantHolders.Count > 0) { NodesInConfigurationFiles = NodesInConfigFiles, WitnessGrantHolders = [.. _grantHolders] };
 
-    private QuorumDecision EvaluateQuorum(QuorumRecord record) => QuorumRule.Decide(new QuorumInput(ActiveOptions, record, _present, _grantHolders.Count > 0) { NodesInFiles = NodesInFiles });
+    private QuorumDecision EvaluateQuorum(QuorumRecord record) => QuorumRule.Decide(new QuorumInput(ActiveOptions, record, _presentNodes, _grantHolders.Count > 0) { NodesInConfigurationFiles = NodesInConfigFiles });
 
     /// <summary>Makes this view primary and persists the new epoch. Every member has now been in a primary view, so none is fresh or waits for all any longer.</summary>
     private void BecomePrimary(IQuorumEffects effects)
@@ -230,42 +230,42 @@ public sealed partial class QuorumNode
         var record = WithGrantHistory(Record);
         _waitsForAll = _isFresh = false;
         _recordBeforeBootstrap = null;
-        _present = [.. _present.Select(node => node with { WaitsForAll = false, IsFresh = false })];
-        Persist(record with { Epoch = record.Epoch + 1, Members = [.. _present.Select(node => node.Node)] }, effects);
+        _presentNodes = [.. _presentNodes.Select(node => node with { WaitsForAll = false, IsFresh = false })];
+        PersistRecord(record with { Epoch = record.Epoch + 1, Members = [.. _presentNodes.Select(node => node.Node)] }, effects);
         ShareGrantHistory();
     }
 
-    private void TrackHighestExpected(IQuorumEffects effects)
+    private void TrackHighestExpectedVotes(IQuorumEffects effects)
     {
         if (!ActiveOptions.TrackExpectedVotes) return;
 
         // Let a pending change complete first. It was agreed under fewer expected votes and might never reach quorum under more. Nodes without protocol versions do not wait, so if one is present no member waits.
-        if (Record.Pending.Count > 0 && _present.All(node => _memberProtocolVersions.GetValueOrDefault(node.Node) > 0)) return;
-        var expected = QuorumRule.ExpectedUnder(ActiveOptions, Record.Voting, Record.HighestExpected);
-        if (expected > Record.HighestExpected) Persist(Record with { HighestExpected = expected }, effects);
+        if (Record.Pending.Count > 0 && _presentNodes.All(node => _memberProtocolVersions.GetValueOrDefault(node.Node) > 0)) return;
+        var expected = QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected);
+        if (expected > Record.HighestExpected) PersistRecord(Record with { HighestExpected = expected }, effects);
     }
 
     private void AdoptMergedRecord(Instant now, QuorumRecord record, IQuorumEffects effects)
     {
         // A voter set taken from the files is provisional. It is left out of later reports until it has been active in a primary view.
         _recordBeforeBootstrap = record.Voting.VoterSet is null ? record : null;
-        record = QuorumReport.WithVoterSets(record with { GrantNumber = Record.GrantNumber, UnaccountedNodes = Record.UnaccountedNodes }, _files.Values.Select(member => member.File).DefaultIfEmpty(_file));
+        record = QuorumReport.WithVoterSets(record with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes }, _memberConfigFiles.Values.Select(member => member.File).DefaultIfEmpty(_localFileVoterSet));
 
         // A node must not persist a record before it has been in a primary view. After a restart it would be mistaken for a node that has kept its state.
         if (_isFresh) Record = record;
-        else if (!IsSame(record, Record)) Persist(record, effects);
+        else if (!IsSame(record, Record)) PersistRecord(record, effects);
         StartEarlierLeasesTimer(now);
     }
 
     // A fresh node also persists what is agreed, but with epoch 0, so it is still fresh after a restart. It was in no primary view, so others must not rely on its record.
-    private void Persist(QuorumRecord record, IQuorumEffects effects)
+    private void PersistRecord(QuorumRecord record, IQuorumEffects effects)
     {
         Record = record;
         effects.Persist(_isFresh ? record with { Epoch = 0 } : record);
     }
 
     private static bool IsSame(QuorumRecord left, QuorumRecord right) =>
-        left.Epoch == right.Epoch && left.HighestExpected == right.HighestExpected && left.EarlierLeases == right.EarlierLeases && left.GrantNumber == right.GrantNumber && left.UnaccountedNodes.SequenceEqual(right.UnaccountedNodes) && left.Members.SequenceEqual(right.Members)
+        left.Epoch == right.Epoch && left.HighestExpected == right.HighestExpected && left.EarlierLeaseDurations == right.EarlierLeaseDurations && left.WitnessGrantNumber == right.WitnessGrantNumber && left.UnaccountedNodes.SequenceEqual(right.UnaccountedNodes) && left.Members.SequenceEqual(right.Members)
         && left.Voting.IsSame(right.Voting) && left.Pending.Count == right.Pending.Count
         && left.Pending.Zip(right.Pending).All(pair => pair.First.IsSame(pair.Second));
 
@@ -276,24 +276,24 @@ public sealed partial class QuorumNode
         decision.Needed,
         decision.Expected,
         decision.Explanation,
-        [.. ActiveOptions.Voters.Select(voter => new QuorumMember(voter.Node, Record.Voting.VotesOf(voter), view is not null && Contains(view, voter.Node)))],
+        [.. ActiveOptions.Voters.Select(voter => new QuorumMember(voter.Node, Record.Voting.GetEffectiveVotes(voter), view is not null && Contains(view, voter.Node)))],
         Record.Epoch,
         isSynchronizing,
         _grantHolders.Count > 0,
         decision.Flags)
     {
         Lease = decision.IsQuorate ? _lease : null,
-        GrantedTo = [.. _grantHolders],
-        GrantNumber = _grantNumber,
+        WitnessGrantHolders = [.. _grantHolders],
+        WitnessGrantNumber = _grantNumber,
         MinimumEra = _minimumEra,
         LongestLeases = LongestLeases,
         ProtocolVersion = Record.Voting.ProtocolVersion,
         IsProtocolUpgradePending = !_startedProtocolUpgrade && Record.HighestProtocolVersion > Record.Voting.ProtocolVersion,
-        Outdated = isSynchronizing ? [] : [.. _present.Where(static node => node.IsOutdated).Select(static node => node.Node)],
-        HasUnawareMember = !isSynchronizing && _present.Exists(node => node is { IsOutdated: true, WasQuorate: true } && !_memberProtocolVersions.ContainsKey(node.Node)),
+        OutdatedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.IsOutdated).Select(static node => node.Node)],
+        HasPreVersioningMember = !isSynchronizing && _presentNodes.Exists(node => node is { IsOutdated: true, WasQuorate: true } && !_memberProtocolVersions.ContainsKey(node.Node)),
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
-        QuorateAlone = QuorateAlone,
-        MayHaveActed = decision.IsQuorate ? Record.UnaccountedNodes : [],
+        NodesQuorateAlone = NodesQuorateAlone,
+        PossiblyActiveAbsentNodes = decision.IsQuorate ? Record.UnaccountedNodes : [],
     };
 
     private void PublishState(QuorumState state, IQuorumEffects effects)
@@ -301,8 +301,8 @@ public sealed partial class QuorumNode
         var isSame = state.View == State.View && state.IsQuorate == State.IsQuorate && state.Epoch == State.Epoch && state.Votes == State.Votes
             && state.Needed == State.Needed && state.Expected == State.Expected && state.Reason == State.Reason && state.IsSynchronizing == State.IsSynchronizing
             && state.Members.SequenceEqual(State.Members) && state.Flags.SequenceEqual(State.Flags)
-            && ReferenceEquals(state.Lease, State.Lease) && state.ProtocolVersion == State.ProtocolVersion && state.IsProtocolUpgradePending == State.IsProtocolUpgradePending && state.Outdated.SequenceEqual(State.Outdated) && state.NodesBlockingUpgrade.SequenceEqual(State.NodesBlockingUpgrade);
-        var hasSameDetails = state.LongestLeases == State.LongestLeases && state.GrantNumber == State.GrantNumber && state.MinimumEra == State.MinimumEra && state.QuorateAlone.SequenceEqual(State.QuorateAlone) && state.MayHaveActed.SequenceEqual(State.MayHaveActed);
+            && ReferenceEquals(state.Lease, State.Lease) && state.ProtocolVersion == State.ProtocolVersion && state.IsProtocolUpgradePending == State.IsProtocolUpgradePending && state.OutdatedMembers.SequenceEqual(State.OutdatedMembers) && state.NodesBlockingUpgrade.SequenceEqual(State.NodesBlockingUpgrade);
+        var hasSameDetails = state.LongestLeases == State.LongestLeases && state.WitnessGrantNumber == State.WitnessGrantNumber && state.MinimumEra == State.MinimumEra && state.NodesQuorateAlone.SequenceEqual(State.NodesQuorateAlone) && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes);
         State = state;
         if (!isSame) effects.Changed(state);
         else if (!hasSameDetails) effects.DetailsChanged(state);
@@ -320,8 +320,8 @@ public sealed partial class QuorumNode
 
     private void CheckInvariants()
     {
-        if (_view is null || _isSynchronizing || _isInTransition) return;
-        Invariant.Holds(_present.Count == _view.Members.Count, "QUORUM-1", $"{_present.Count} of {_view.Members.Count} members");
+        if (_view is null || _isSynchronizing || _isInTransitionalView) return;
+        Invariant.Holds(_presentNodes.Count == _view.Members.Count, "QUORUM-1", $"{_presentNodes.Count} of {_view.Members.Count} members");
         Invariant.Holds(State.View == _view && State.IsQuorate == _isPrimary, "QUORUM-3", $"quorate {State.IsQuorate}, primary {_isPrimary}");
     }
 }

@@ -54,7 +54,7 @@ public sealed record QuorumOptions
     public const ulong VotesMax = 1UL << 56;
 
     /// <summary>The maximum value of the expected votes.</summary>
-    public const ulong ExpectedMax = VotesMax * (NodeTable.Max + 1);
+    public const ulong ExpectedVotesMax = VotesMax * (NodeTable.NodesMax + 1);
 
     /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
@@ -71,7 +71,7 @@ public sealed record QuorumOptions
     public bool WaitForAll { get; init; }
 
     /// <summary>The timeout of <see cref="WaitForAll"/>, measured by this daemon. Zero means no timeout. The setting is not replicated, because it only determines when this node proposes to end the wait.</summary>
-    public TimeSpan StartWait { get; init; }
+    public TimeSpan WaitForAllTimeout { get; init; }
 
     /// <summary>In <see cref="QuorumMode.LastManStanding"/> mode, the time without a node failure after which the expected votes drop.</summary>
     public TimeSpan LastManStandingWindow { get; init; } = TimeSpan.FromSeconds(10);
@@ -91,10 +91,10 @@ public sealed record QuorumOptions
     public ulong? ExpectedVotes { get; init; }
 
     /// <summary>The duration of the quorum lease, counted from when the node forwarded a token that later came back. It equals the ring's token timeout plus its consensus timeout, after which a node that receives nothing has certainly left its ring.</summary>
-    public TimeSpan Lease { get; init; } = TimeSpan.FromMilliseconds(2200);
+    public TimeSpan LeaseDuration { get; init; } = TimeSpan.FromMilliseconds(2200);
 
     /// <summary>The time after which a silent node is considered failed. The leases for resources and locks are derived from it. Zero means that no such leases are held.</summary>
-    public TimeSpan LinkDown { get; init; }
+    public TimeSpan LinkDownTimeout { get; init; }
 
     /// <summary>The bound on clock drift, as a divisor: the clock rates of two nodes differ by at most 1/5. Nodes wait for a remote lease that fraction longer. (chrony slews a clock by at most 1/12, so two clocks slewed in opposite directions differ by 18 %.)</summary>
     public const int ClockDriftDivisor = 5;

@@ -12,37 +12,37 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     private const byte IsFreshFlag = 4;
 
     /// <summary>The voter set in the member's configuration file; null if the member runs an older version that does not send it.</summary>
-    public VoterSet? File { get; init; }
+    public VoterSet? FileVoterSet { get; init; }
 
     /// <summary>Writes the report after the message header, in the format that older versions understand.</summary>
     public void Write(StateWriter writer)
     {
-        writer.Byte((byte)((WaitsForAll ? WaitsForAllFlag : 0) | (WasQuorate ? WasQuorateFlag : 0) | (IsFresh ? IsFreshFlag : 0)));
-        writer.Record(Record);
+        writer.WriteByte((byte)((WaitsForAll ? WaitsForAllFlag : 0) | (WasQuorate ? WasQuorateFlag : 0) | (IsFresh ? IsFreshFlag : 0)));
+        writer.WriteQuorumRecord(Record);
     }
 
     /// <summary>Writes the report including the voter sets and the member's file.</summary>
-    public void WriteFull(StateWriter writer)
+    public void WriteWithVoterSets(StateWriter writer)
     {
         Write(writer);
-        writer.VoterSets(Record, File);
+        writer.WriteVoterSets(Record, FileVoterSet);
     }
 
     /// <summary>Reads a report from the rest of a message. Returns null if it is malformed.</summary>
     public static QuorumReport? Read(ref StateReader reader, bool isFull)
     {
-        var flags = reader.Byte();
-        var record = reader.Record();
+        var flags = reader.ReadByte();
+        var record = reader.ReadQuorumRecord();
         if (record is null || flags > (WaitsForAllFlag | WasQuorateFlag | IsFreshFlag)) return null;
         VoterSet? file = null;
         if (isFull)
         {
-            record = reader.VoterSets(record, out file);
+            record = reader.ReadVoterSets(record, out file);
             if (file is null) return null;
         }
 
         if (!reader.IsComplete) return null;
-        return new QuorumReport((flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record) { File = file };
+        return new QuorumReport((flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record) { FileVoterSet = file };
     }
 
     /// <summary>Merges the members' records. The result has the highest epoch, the newest committed configuration, and every pending configuration that is not known to be superseded.</summary>
@@ -55,7 +55,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
             if (report.Record.Epoch > newest.Epoch) newest = newest with { Epoch = report.Record.Epoch, Members = report.Record.Members };
             if (VotingConfiguration.Compare(report.Record.Voting, newest.Voting) > 0) newest = newest with { Voting = report.Record.Voting };
             if (report.Record.Voting.VoterSet is not null && VotingConfiguration.Compare(report.Record.Voting, newestWithVoterSet) > 0) newestWithVoterSet = report.Record.Voting;
-            newest = newest with { EarlierLeases = newest.EarlierLeases.Longer(report.Record.EarlierLeases) };
+            newest = newest with { EarlierLeaseDurations = newest.EarlierLeaseDurations.Longer(report.Record.EarlierLeaseDurations) };
         }
 
         // Older versions report no voter set. They are admitted to the ring only if their file matches the active one.
@@ -70,7 +70,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
             if (IsConflicting(report.Record.Voting, newest.Voting)) pending.Add(report.Record.Voting);
         }
 
-        return newest with { Pending = [.. pending.TakeLast(QuorumRecord.PendingMax)], HighestExpected = highest };
+        return newest with { Pending = [.. pending.TakeLast(QuorumRecord.PendingConfigurationsMax)], HighestExpected = highest };
     }
 
     /// <summary>Returns the record with a voter set in each of its configurations. If none was committed, the files supply it. If the files differ, the others become pending, so quorum is required under all of them. Pending configurations written by an older version get the active voter set.</summary>
@@ -79,7 +79,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     public static QuorumRecord WithVoterSets(QuorumRecord record, IEnumerable<VoterSet> files)
     {
         SortedSet<VoterSet> all = record.Voting.VoterSet is { } known ? [known] : [.. files];
-        var conflicting = all.SkipLast(1).Take(QuorumRecord.PendingMax - record.Pending.Count).Select(file => record.Voting with { VoterSet = file });
+        var conflicting = all.SkipLast(1).Take(QuorumRecord.PendingConfigurationsMax - record.Pending.Count).Select(file => record.Voting with { VoterSet = file });
         return record with
         {
             Voting = record.Voting with { VoterSet = all.Max },

@@ -24,11 +24,11 @@ public static class QuorumRule
     /// <summary>Decides quorum under the committed and all pending configurations, then applies wait-for-all.</summary>
     public static QuorumDecision Decide(QuorumInput input)
     {
-        var decision = DecideUnder(input, input.Record.Voting);
+        var decision = DecideForConfiguration(input, input.Record.Voting);
         if (!decision.IsQuorate) return decision;
         foreach (var pending in input.Record.Pending)
         {
-            var other = DecideUnder(input, pending);
+            var other = DecideForConfiguration(input, pending);
             if (!other.IsQuorate) return other with { Explanation = $"{other.Explanation}; these numbers include a vote change that was pending when the members separated" };
         }
 
@@ -36,7 +36,7 @@ public static class QuorumRule
     }
 
     /// <summary>Returns the options of a configuration's voter set, or the input's options if it has none.</summary>
-    private static QuorumOptions OptionsOf(QuorumInput input, VotingConfiguration voting) => voting.VoterSet?.Options ?? input.Options;
+    private static QuorumOptions GetEffectiveOptions(QuorumInput input, VotingConfiguration voting) => voting.VoterSet?.Options ?? input.Options;
 
     /// <summary>Decides quorum for the best case of these options: all nodes present, the witness's votes granted, and no history.</summary>
     public static QuorumDecision DecideWithAllPresent(QuorumOptions options) => Decide(new QuorumInput(
@@ -44,30 +44,30 @@ public static class QuorumRule
 
     /// <summary>Returns the expected votes under a voting configuration, excluding the witness.</summary>
     /// <remarks>The result is never below the sum of the votes that count. Otherwise two disjoint partitions could both have a majority.</remarks>
-    public static ulong ExpectedUnder(QuorumOptions options, VotingConfiguration voting, ulong highestExpected)
+    public static ulong GetExpectedVotes(QuorumOptions options, VotingConfiguration voting, ulong highestExpected)
     {
         var sum = 0UL;
-        foreach (var voter in options.Voters) sum += voting.VotesOf(voter);
+        foreach (var voter in options.Voters) sum += voting.GetEffectiveVotes(voter);
         if (voting.Expected != 0) return Math.Max(voting.Expected, sum);
         var expected = Math.Max(options.ExpectedVotes ?? 0, sum);
         return options.TrackExpectedVotes ? Math.Max(highestExpected, expected) : expected;
     }
 
-    private static QuorumDecision DecideUnder(QuorumInput input, VotingConfiguration voting)
+    private static QuorumDecision DecideForConfiguration(QuorumInput input, VotingConfiguration voting)
     {
-        var options = OptionsOf(input, voting);
+        var options = GetEffectiveOptions(input, voting);
 
         // Nodes are excluded because they might vote in another partition. With every node present there is no other partition, so all votes count again.
         if (voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck && voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input)) voting = voting with { Excluded = [] };
-        var expected = ExpectedUnder(options, voting, input.Record.HighestExpected) + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
+        var expected = GetExpectedVotes(options, voting, input.Record.HighestExpected) + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
 
         // A grant counts only for configurations that name the active witness. The witness of another configuration has not been asked.
-        var isGranted = input.IsWitnessGranted && options.WitnessName == OptionsOf(input, input.Record.Voting).WitnessName;
+        var isGranted = input.IsWitnessGranted && options.WitnessName == GetEffectiveOptions(input, input.Record.Voting).WitnessName;
         var votes = isGranted ? options.WitnessVotes : 0;
         var ignoresFresh = input.Present.Any(static node => node.IsFresh) && !(voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck ? AreAllKnownNodesPresent(input) : AreAllPresent(input, options));
         foreach (var voter in options.Voters)
         {
-            if (TryFind(input.Present, voter.Node, out var present) && Counts(present)) votes += voting.VotesOf(voter);
+            if (TryFindPresentNode(input.Present, voter.Node, out var present) && Counts(present)) votes += voting.GetEffectiveVotes(voter);
         }
 
         var needed = options.Mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
@@ -75,7 +75,7 @@ public static class QuorumRule
         // If all nodes with votes have left cleanly, the expected votes are 0. Zero of zero votes is not a tie.
         var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && (votes > 0 || voting.ProtocolVersion < ProtocolFeatures.NoTieWithoutVotes);
         var tieBreakerNode = isTie ? FindTieBreakerNode(options, voting.LastPrimaryMembers) : null;
-        var isTieWon = tieBreakerNode is { } node && TryFind(input.Present, node, out var tieBreakerMember) && Counts(tieBreakerMember);
+        var isTieWon = tieBreakerNode is { } node && TryFindPresentNode(input.Present, node, out var tieBreakerMember) && Counts(tieBreakerMember);
         var flags = BuildFlags(options, voting, isGranted);
         if (isTieWon) flags.Add("tie-broken");
         if (ignoresFresh) flags.Add("no-record");
@@ -92,17 +92,17 @@ public static class QuorumRule
     /// or after a partition that is quorate without it has admitted it.
     /// </summary>
     private static bool AreAllKnownNodesPresent(QuorumInput input) =>
-        input.Record.Pending.Prepend(input.Record.Voting).All(voting => AreAllPresent(input, OptionsOf(input, voting))) && input.NodesInFiles.All(node => TryFind(input.Present, node, out _));
+        input.Record.Pending.Prepend(input.Record.Voting).All(voting => AreAllPresent(input, GetEffectiveOptions(input, voting))) && input.NodesInConfigurationFiles.All(node => TryFindPresentNode(input.Present, node, out _));
 
-    private static bool AreAllPresent(QuorumInput input, QuorumOptions options) => options.Voters.All(voter => TryFind(input.Present, voter.Node, out _));
+    private static bool AreAllPresent(QuorumInput input, QuorumOptions options) => options.Voters.All(voter => TryFindPresentNode(input.Present, voter.Node, out _));
 
     /// <summary>Returns true if wait-for-all blocks quorum: every member is still waiting since its start, and a node whose votes count is absent.</summary>
     private static bool IsWaitingForAll(QuorumInput input)
     {
         var voting = input.Record.Voting;
-        var options = OptionsOf(input, voting);
+        var options = GetEffectiveOptions(input, voting);
         if (!options.WaitForAll || !input.Present.All(node => node.WaitsForAll)) return false;
-        return options.Voters.Any(voter => voting.VotesOf(voter) > 0 && !TryFind(input.Present, voter.Node, out _));
+        return options.Voters.Any(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _));
     }
 
     private static QuorumDecision AsWaitingForAll(QuorumInput input, QuorumDecision decision) => decision with
@@ -130,7 +130,7 @@ public static class QuorumRule
         }
     }
 
-    private static bool TryFind(IReadOnlyList<PresentNode> present, NodeId node, out PresentNode found)
+    private static bool TryFindPresentNode(IReadOnlyList<PresentNode> present, NodeId node, out PresentNode found)
     {
         foreach (var candidate in present)
         {
@@ -162,9 +162,9 @@ public static class QuorumRule
     private static List<NodeText> BuildReason(QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
     {
         List<NodeText> text = [votes];
-        Append(text, options.Voters.Where(voter => voting.VotesOf(voter) > 0 && !TryFind(input.Present, voter.Node, out _)), "missing");
-        Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !TryFind(input.Present, voter.Node, out _)), "absent and not counted (left cleanly or excluded from voting)");
-        Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFind(input.Present, voter.Node, out _)), "present but not counted until a quorate partition readmits it");
+        Append(text, options.Voters.Where(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _)), "missing");
+        Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !TryFindPresentNode(input.Present, voter.Node, out _)), "absent and not counted (left cleanly or excluded from voting)");
+        Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFindPresentNode(input.Present, voter.Node, out _)), "present but not counted until a quorate partition readmits it");
         if (ignoresFresh)
         {
             var fresh = input.Present.Where(node => node.IsFresh).Select(node => new Voter(node.Node, 0));
@@ -184,7 +184,7 @@ public static class QuorumRule
     private static void Append(List<NodeText> text, IEnumerable<Voter> voters, string status)
     {
         NodeId[] nodes = [.. voters.Select(static voter => voter.Node)];
-        if (nodes.Length > 0) text.Add($"{NodeText.Nodes(nodes)} {(nodes.Length == 1 ? "is" : "are")} {status}");
+        if (nodes.Length > 0) text.Add($"{NodeText.FromNodeList(nodes)} {(nodes.Length == 1 ? "is" : "are")} {status}");
     }
 
     private static void Append(List<NodeText> text, NodeId? tieBreakerNode, bool isPresent)

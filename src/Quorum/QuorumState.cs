@@ -38,16 +38,16 @@ public sealed record QuorumState(
     public QuorumLease? Lease { get; init; }
 
     /// <summary>The members that hold the witness's grant, each through its own session.</summary>
-    public IReadOnlyCollection<NodeId> GrantedTo { get; init; } = [];
+    public IReadOnlyCollection<NodeId> WitnessGrantHolders { get; init; } = [];
 
     /// <summary>The number of the witness's grant to this view; 0 if there is none. If two views have consecutive numbers, no other partition had the votes in between.</summary>
-    public uint GrantNumber { get; init; }
+    public uint WitnessGrantNumber { get; init; }
 
     /// <summary>The lease durations to wait out for other nodes: the longest of any configuration that may still be in use somewhere.</summary>
-    public LeaseTimes LongestLeases { get; init; }
+    public LeaseDurations LongestLeases { get; init; }
 
     /// <summary>The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.</summary>
-    public IReadOnlyCollection<NodeId> QuorateAlone { get; init; } = [];
+    public IReadOnlyCollection<NodeId> NodesQuorateAlone { get; init; } = [];
 
     /// <summary>
     /// The cluster protocol version, which determines how all members decide about quorum, resources and locks. Members that applied an operation differently would diverge and could start a resource twice.
@@ -59,16 +59,16 @@ public sealed record QuorumState(
     public bool IsProtocolUpgradePending { get; init; }
 
     /// <summary>The members that do not support the cluster's protocol version. They take part in no decision until they are upgraded.</summary>
-    public IReadOnlyCollection<NodeId> Outdated { get; init; } = [];
+    public IReadOnlyCollection<NodeId> OutdatedMembers { get; init; } = [];
 
     /// <summary>True if an outdated member was quorate until this view and predates protocol versions. Such a member never learns that it is excluded, and keeps what it holds while it stays in the ring.</summary>
-    public bool HasUnawareMember { get; init; }
+    public bool HasPreVersioningMember { get; init; }
 
     /// <summary>The nodes that block an upgrade to this node's highest protocol version, because they run an older release or are absent. Empty if that version is already active.</summary>
     public IReadOnlyCollection<NodeId> NodesBlockingUpgrade { get; init; } = [];
 
     /// <summary>Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when the view becomes primary, identically on all members.</summary>
-    public IReadOnlyCollection<NodeId> MayHaveActed { get; init; } = [];
+    public IReadOnlyCollection<NodeId> PossiblyActiveAbsentNodes { get; init; } = [];
 
     /// <summary>The lowest era (epoch of the replicated state) that this view may use, according to the witness; 0 if the witness has not given one.</summary>
     public uint MinimumEra { get; init; }
@@ -85,7 +85,7 @@ public abstract record QuorumChange
     public sealed record SetVotes(NodeId Node, ulong Votes) : QuorumChange;
 
     /// <summary>Sets the cluster's expected votes.</summary>
-    public sealed record SetExpected(ulong Votes) : QuorumChange;
+    public sealed record SetExpectedVotes(ulong Votes) : QuorumChange;
 
     /// <summary>Ends wait-for-all. The operator confirms that the missing nodes are not running.</summary>
     public sealed record CancelWaitForAll : QuorumChange;
@@ -102,10 +102,10 @@ public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, s
     public ulong Era { get; init; }
 
     /// <summary>For a grant, its expiry on the clock of the node that holds it.</summary>
-    public Instant Until { get; init; } = Instant.Never;
+    public Instant ExpiresAt { get; init; } = Instant.Never;
 
     /// <summary>For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk or runs an older version.</summary>
-    public ulong? LastGrantElsewhere { get; init; }
+    public ulong? LastGrantWithoutNode { get; init; }
 }
 
 /// <summary>The actions that the quorum state machine requests from its host. The host executes them in order.</summary>
@@ -127,7 +127,7 @@ public interface IQuorumEffects
     {
     }
 
-    /// <summary>Asks the host to reload this node's configuration file and then call <see cref="QuorumNode.OnFileRead"/>.</summary>
+    /// <summary>Asks the host to reload this node's configuration file and then call <see cref="QuorumNode.OnConfigFileReloaded"/>.</summary>
     void ReadFile()
     {
     }

@@ -6,7 +6,7 @@ namespace Membership.Quorum;
 public static class QuorumValidator
 {
     /// <summary>Returns every error in the settings, each with its fix; empty if the settings are valid. <c>Key</c> is the configuration path, for example <c>quorum.mode</c>.</summary>
-    public static IReadOnlyList<(string Key, string Message)> Check(QuorumOptions options)
+    public static IReadOnlyList<(string Key, string Message)> FindErrors(QuorumOptions options)
     {
         List<(string, string)> errors = [];
         if (options.Voters.Any(voter => voter.Votes > QuorumOptions.VotesMax) || options.WitnessVotes > QuorumOptions.VotesMax)
@@ -16,13 +16,13 @@ public static class QuorumValidator
         }
 
         CheckMode(options, errors);
-        CheckExpected(options, errors);
+        CheckExpectedVotes(options, errors);
         CheckWitness(options, errors);
         return errors;
     }
 
     /// <summary>Returns warnings for settings that are valid but risky or useless, such as two nodes without a witness, or a tie-breaker with an odd number of votes.</summary>
-    public static IReadOnlyList<(string Key, string Warning)> Warnings(QuorumOptions options)
+    public static IReadOnlyList<(string Key, string Warning)> FindWarnings(QuorumOptions options)
     {
         List<(string, string)> warnings = [];
         var sum = SumVotes(options);
@@ -61,7 +61,7 @@ public static class QuorumValidator
             errors.Add(("quorum.last_man_standing_window", "must be greater than 0. Delete the line (default 10s)."));
     }
 
-    private static void CheckExpected(QuorumOptions options, List<(string, string)> errors)
+    private static void CheckExpectedVotes(QuorumOptions options, List<(string, string)> errors)
     {
         var sum = SumVotes(options);
         if (sum == 0) errors.Add(("quorum", "has no votes, so the cluster can never have quorum. Set votes: 1 on at least one node."));
@@ -71,8 +71,8 @@ public static class QuorumValidator
         if (options.ExpectedVotes is not { } expected) return;
         if (options.Mode == QuorumMode.LastManStanding)
             errors.Add(("quorum.expected_votes", "conflicts with last-man-standing mode, which lowers the expected votes to those of the remaining nodes. Delete the line."));
-        if (expected > QuorumOptions.ExpectedMax)
-            errors.Add(("quorum.expected_votes", $"is {expected}, above the limit of {QuorumOptions.ExpectedMax}. Use a smaller number."));
+        if (expected > QuorumOptions.ExpectedVotesMax)
+            errors.Add(("quorum.expected_votes", $"is {expected}, above the limit of {QuorumOptions.ExpectedVotesMax}. Use a smaller number."));
         else if (expected < sum && !options.AllowDownscale)
             errors.Add(("quorum.expected_votes", $"is {expected}, below the {sum} votes of the nodes, so two partitions could both have quorum (split brain). Raise it, or delete the line (default {sum})."));
         else if (QuorumRule.DecideWithAllPresent(options) is { IsQuorate: false } full && options.Mode != QuorumMode.TwoNode)

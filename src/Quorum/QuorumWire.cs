@@ -57,99 +57,99 @@ internal enum ProposalKind : byte
 }
 
 /// <summary>Serializes the quorum record for messages and for disk. The readers validate lengths, counts, order and limits.</summary>
-internal static class QuorumFields
+internal static class QuorumRecordCodec
 {
     /// <summary>The minimum size of a serialized voting configuration: its number, three empty lists and the expected votes.</summary>
     private const int VotingBytesMin = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1;
 
-    public static void Record(this StateWriter writer, QuorumRecord record)
+    public static void WriteQuorumRecord(this StateWriter writer, QuorumRecord record)
     {
-        writer.UInt64(record.Epoch);
-        writer.ShortNodeList(record.Members);
+        writer.WriteUInt64(record.Epoch);
+        writer.WriteShortNodeList(record.Members);
         WriteVoting(writer, record.Voting);
-        writer.Byte((byte)record.Pending.Count);
+        writer.WriteByte((byte)record.Pending.Count);
         foreach (var voting in record.Pending) WriteVoting(writer, voting);
-        writer.UInt64(record.HighestExpected);
+        writer.WriteUInt64(record.HighestExpected);
     }
 
     /// <summary>Reads a quorum record. Returns null if it is malformed.</summary>
-    public static QuorumRecord? Record(this ref StateReader reader)
+    public static QuorumRecord? ReadQuorumRecord(this ref StateReader reader)
     {
-        var epoch = reader.UInt64();
-        var members = reader.ShortNodeList();
+        var epoch = reader.ReadUInt64();
+        var members = reader.ReadShortNodeList();
         var voting = ReadVoting(ref reader);
-        var pending = new VotingConfiguration[ReadByteCount(ref reader, QuorumRecord.PendingMax, VotingBytesMin)];
+        var pending = new VotingConfiguration[ReadOneByteCount(ref reader, QuorumRecord.PendingConfigurationsMax, VotingBytesMin)];
         for (var i = 0; i < pending.Length && !reader.HasFailed; i++)
         {
             pending[i] = ReadVoting(ref reader);
             var previous = i == 0 ? voting : pending[i - 1];
-            if (pending[i].Number < previous.Number) reader.Fail();
+            if (pending[i].Number < previous.Number) reader.MarkFailed();
         }
 
-        var highest = reader.UInt64();
-        if (highest > QuorumOptions.ExpectedMax) reader.Fail();
+        var highest = reader.ReadUInt64();
+        if (highest > QuorumOptions.ExpectedVotesMax) reader.MarkFailed();
         return reader.HasFailed ? null : new QuorumRecord(epoch, members, voting, pending, highest);
     }
 
     private static void WriteVoting(StateWriter writer, VotingConfiguration voting)
     {
-        writer.UInt64(voting.Number);
-        writer.Byte((byte)voting.Votes.Count);
+        writer.WriteUInt64(voting.Number);
+        writer.WriteByte((byte)voting.Votes.Count);
         foreach (var voter in voting.Votes)
         {
-            writer.Node(voter.Node);
-            writer.UInt64(voter.Votes);
+            writer.WriteNodeId(voter.Node);
+            writer.WriteUInt64(voter.Votes);
         }
 
-        writer.ShortNodeList(voting.Excluded);
-        writer.UInt64(voting.Expected);
-        writer.ShortNodeList(voting.LastPrimaryMembers);
+        writer.WriteShortNodeList(voting.Excluded);
+        writer.WriteUInt64(voting.Expected);
+        writer.WriteShortNodeList(voting.LastPrimaryMembers);
     }
 
     private static VotingConfiguration ReadVoting(ref StateReader reader)
     {
-        var counter = reader.UInt64();
-        var votes = ArrayOf<Voter>(ReadByteCount(ref reader, NodeTable.Max, sizeof(ushort) + sizeof(ulong)));
+        var counter = reader.ReadUInt64();
+        var votes = AllocateArray<Voter>(ReadOneByteCount(ref reader, NodeTable.NodesMax, sizeof(ushort) + sizeof(ulong)));
         for (var i = 0; i < votes.Length; i++)
         {
-            votes[i] = new Voter(reader.Node(), reader.UInt64());
-            if (votes[i].Votes > QuorumOptions.VotesMax || (i > 0 && votes[i].Node <= votes[i - 1].Node)) reader.Fail();
+            votes[i] = new Voter(reader.ReadNodeId(), reader.ReadUInt64());
+            if (votes[i].Votes > QuorumOptions.VotesMax || (i > 0 && votes[i].Node <= votes[i - 1].Node)) reader.MarkFailed();
         }
 
-        var absent = reader.ShortNodeList();
-        var expected = reader.UInt64();
-        if (expected > QuorumOptions.ExpectedMax) reader.Fail();
-        return new VotingConfiguration(counter, votes, absent, expected, reader.ShortNodeList());
+        var absent = reader.ReadShortNodeList();
+        var expected = reader.ReadUInt64();
+        if (expected > QuorumOptions.ExpectedVotesMax) reader.MarkFailed();
+        return new VotingConfiguration(counter, votes, absent, expected, reader.ReadShortNodeList());
     }
 
     /// <summary>Writes a one-byte count and the node ids. The list must be in ascending order and no longer than the maximum cluster size.</summary>
-    public static void ShortNodeList(this StateWriter writer, IReadOnlyList<NodeId> nodes)
+    public static void WriteShortNodeList(this StateWriter writer, IReadOnlyList<NodeId> nodes)
     {
-        writer.Byte((byte)nodes.Count);
-        foreach (var node in nodes) writer.Node(node);
+        writer.WriteByte((byte)nodes.Count);
+        foreach (var node in nodes) writer.WriteNodeId(node);
     }
 
-    /// <summary>Reads a list written by <see cref="ShortNodeList(StateWriter, IReadOnlyList{NodeId})"/>.</summary>
-    public static NodeId[] ShortNodeList(this ref StateReader reader)
+    /// <summary>Reads a list written by <see cref="WriteShortNodeList(StateWriter, IReadOnlyList{NodeId})"/>.</summary>
+    public static NodeId[] ReadShortNodeList(this ref StateReader reader)
     {
-        var nodes = ArrayOf<NodeId>(ReadByteCount(ref reader, NodeTable.Max, sizeof(ushort)));
+        var nodes = AllocateArray<NodeId>(ReadOneByteCount(ref reader, NodeTable.NodesMax, sizeof(ushort)));
         for (var i = 0; i < nodes.Length; i++)
         {
-            nodes[i] = reader.Node();
-            if (i > 0 && nodes[i] <= nodes[i - 1]) reader.Fail();
+            nodes[i] = reader.ReadNodeId();
+            if (i > 0 && nodes[i] <= nodes[i - 1]) reader.MarkFailed();
         }
 
         return nodes;
     }
 
     /// <summary>Reads and validates a one-byte element count. Returns zero on failure.</summary>
-    private static int ReadByteCount(ref StateReader reader, int max, int bytesEach)
+    private static int ReadOneByteCount(ref StateReader reader, int max, int bytesEach)
     {
-        var count = reader.ValidateCount(reader.Byte(), bytesEach);
+        var count = reader.ValidateCount(reader.ReadByte(), bytesEach);
         if (count <= max) return count;
-        reader.Fail();
+        reader.MarkFailed();
         return 0;
     }
 
-    private static T[] ArrayOf<T>(int count) => count == 0 ? [] : new T[count];
+    private static T[] AllocateArray<T>(int count) => count == 0 ? [] : new T[count];
 }

@@ -8,7 +8,7 @@ namespace Membership.Quorum;
 /// <summary>Reads the format of <see cref="StateWriter"/>. Checks every length against the remaining input, and records a failure instead of throwing.</summary>
 public ref struct StateReader(ReadOnlySpan<byte> bytes)
 {
-    private ReadOnlySpan<byte> _rest = bytes;
+    private ReadOnlySpan<byte> _unreadBytes = bytes;
 
     /// <summary>The protocol version that the input was written for. See <see cref="QuorumState.ProtocolVersion"/>.</summary>
     public uint ProtocolVersion { get; set; }
@@ -17,86 +17,86 @@ public ref struct StateReader(ReadOnlySpan<byte> bytes)
     public bool HasFailed { get; private set; }
 
     /// <summary>True if the whole input has been read without a failure.</summary>
-    public readonly bool IsComplete => !HasFailed && _rest.IsEmpty;
+    public readonly bool IsComplete => !HasFailed && _unreadBytes.IsEmpty;
 
     /// <summary>Marks the input as invalid and discards the rest of it.</summary>
-    public void Fail()
+    public void MarkFailed()
     {
         HasFailed = true;
-        _rest = default;
+        _unreadBytes = default;
     }
 
-    public byte Byte() => Take(1) is { Length: 1 } span ? span[0] : (byte)0;
+    public byte ReadByte() => ReadBytes(1) is { Length: 1 } span ? span[0] : (byte)0;
 
-    public bool Flag()
+    public bool ReadBoolean()
     {
-        var value = Byte();
-        if (value > 1) Fail();
+        var value = ReadByte();
+        if (value > 1) MarkFailed();
         return value == 1;
     }
 
-    public ushort UInt16() => Take(2) is { Length: 2 } span ? BinaryPrimitives.ReadUInt16LittleEndian(span) : (ushort)0;
+    public ushort ReadUInt16() => ReadBytes(2) is { Length: 2 } span ? BinaryPrimitives.ReadUInt16LittleEndian(span) : (ushort)0;
 
-    public uint UInt32() => Take(4) is { Length: 4 } span ? BinaryPrimitives.ReadUInt32LittleEndian(span) : 0;
+    public uint ReadUInt32() => ReadBytes(4) is { Length: 4 } span ? BinaryPrimitives.ReadUInt32LittleEndian(span) : 0;
 
-    public ulong UInt64() => Take(8) is { Length: 8 } span ? BinaryPrimitives.ReadUInt64LittleEndian(span) : 0;
+    public ulong ReadUInt64() => ReadBytes(8) is { Length: 8 } span ? BinaryPrimitives.ReadUInt64LittleEndian(span) : 0;
 
-    public RingId Ring() => new(Node(), UInt64(), UInt64());
+    public RingId ReadRingId() => new(ReadNodeId(), ReadUInt64(), ReadUInt64());
 
-    public NodeId Node() => new(UInt16());
+    public NodeId ReadNodeId() => new(ReadUInt16());
 
-    public NodeId[] Nodes()
+    public NodeId[] ReadNodeIds()
     {
-        var nodes = new NodeId[Count(sizeof(ushort))];
-        for (var i = 0; i < nodes.Length; i++) nodes[i] = Node();
+        var nodes = new NodeId[ReadCount(sizeof(ushort))];
+        for (var i = 0; i < nodes.Length; i++) nodes[i] = ReadNodeId();
         return nodes;
     }
 
-    public string Text() => Encoding.UTF8.GetString(Blob());
+    public string ReadString() => Encoding.UTF8.GetString(ReadBlob());
 
-    public string[] Texts()
+    public string[] ReadStrings()
     {
-        var texts = new string[Count(sizeof(uint))];
-        for (var i = 0; i < texts.Length; i++) texts[i] = Text();
+        var texts = new string[ReadCount(sizeof(uint))];
+        for (var i = 0; i < texts.Length; i++) texts[i] = ReadString();
         return texts;
     }
 
-    public byte[][] Blobs()
+    public byte[][] ReadBlobs()
     {
-        var blobs = new byte[Count(sizeof(uint))][];
-        for (var i = 0; i < blobs.Length; i++) blobs[i] = Blob().ToArray();
+        var blobs = new byte[ReadCount(sizeof(uint))][];
+        for (var i = 0; i < blobs.Length; i++) blobs[i] = ReadBlob().ToArray();
         return blobs;
     }
 
-    public ReadOnlySpan<byte> Blob()
+    public ReadOnlySpan<byte> ReadBlob()
     {
-        var length = UInt32();
-        if (length <= _rest.Length) return Take((int)length);
-        Fail();
+        var length = ReadUInt32();
+        if (length <= _unreadBytes.Length) return ReadBytes((int)length);
+        MarkFailed();
         return default;
     }
 
     /// <summary>Reads a 16-bit element count and validates it with <see cref="ValidateCount"/>.</summary>
-    public int Count(int bytesEach) => ValidateCount(UInt16(), bytesEach);
+    public int ReadCount(int bytesEach) => ValidateCount(ReadUInt16(), bytesEach);
 
     /// <summary>Returns the count if the remaining input can hold that many elements of the given minimum size; otherwise fails. This stops a corrupt count from causing a large allocation.</summary>
     public int ValidateCount(int count, int bytesEach)
     {
-        if (count * bytesEach <= _rest.Length) return count;
-        Fail();
+        if (count * bytesEach <= _unreadBytes.Length) return count;
+        MarkFailed();
         return 0;
     }
 
-    private ReadOnlySpan<byte> Take(int count)
+    private ReadOnlySpan<byte> ReadBytes(int count)
     {
-        if (_rest.Length < count)
+        if (_unreadBytes.Length < count)
         {
-            Fail();
+            MarkFailed();
             return default;
         }
 
-        var taken = _rest[..count];
-        _rest = _rest[count..];
+        var taken = _unreadBytes[..count];
+        _unreadBytes = _unreadBytes[count..];
         return taken;
     }
 }

@@ -22,65 +22,65 @@ public sealed class StateWriter
     public byte[] ToArray() => [.. _bytes];
 
     /// <summary>Appends bytes that are already serialized, without a length prefix.</summary>
-    public void Raw(ReadOnlySpan<byte> bytes) => _bytes.AddRange(bytes);
+    public void WriteRawBytes(ReadOnlySpan<byte> bytes) => _bytes.AddRange(bytes);
 
-    public void Byte(byte value) => _bytes.Add(value);
+    public void WriteByte(byte value) => _bytes.Add(value);
 
-    public void Flag(bool value) => _bytes.Add(value ? (byte)1 : (byte)0);
+    public void WriteBoolean(bool value) => _bytes.Add(value ? (byte)1 : (byte)0);
 
-    public void UInt16(ushort value)
+    public void WriteUInt16(ushort value)
     {
         Span<byte> span = stackalloc byte[2];
         BinaryPrimitives.WriteUInt16LittleEndian(span, value);
         _bytes.AddRange(span);
     }
 
-    public void UInt32(uint value)
+    public void WriteUInt32(uint value)
     {
         Span<byte> span = stackalloc byte[4];
         BinaryPrimitives.WriteUInt32LittleEndian(span, value);
         _bytes.AddRange(span);
     }
 
-    public void UInt64(ulong value)
+    public void WriteUInt64(ulong value)
     {
         Span<byte> span = stackalloc byte[8];
         BinaryPrimitives.WriteUInt64LittleEndian(span, value);
         _bytes.AddRange(span);
     }
 
-    public void Ring(RingId ring)
+    public void WriteRingId(RingId ring)
     {
-        Node(ring.Representative);
-        UInt64(ring.Sequence);
-        UInt64(ring.Incarnation);
+        WriteNodeId(ring.Representative);
+        WriteUInt64(ring.Sequence);
+        WriteUInt64(ring.Incarnation);
     }
 
-    public void Node(NodeId node) => UInt16(node.Value);
+    public void WriteNodeId(NodeId node) => WriteUInt16(node.Value);
 
-    public void Nodes(IReadOnlyCollection<NodeId> nodes)
+    public void WriteNodeIds(IReadOnlyCollection<NodeId> nodes)
     {
-        UInt16((ushort)nodes.Count);
-        foreach (var node in nodes) Node(node);
+        WriteUInt16((ushort)nodes.Count);
+        foreach (var node in nodes) WriteNodeId(node);
     }
 
-    public void Text(string text) => Blob(Encoding.UTF8.GetBytes(MapText is { } map ? map(text) : text));
+    public void WriteString(string text) => WriteBlob(Encoding.UTF8.GetBytes(MapText is { } map ? map(text) : text));
 
-    public void Texts(IReadOnlyCollection<string> texts)
+    public void WriteStrings(IReadOnlyCollection<string> texts)
     {
-        UInt16((ushort)texts.Count);
-        foreach (var text in texts) Text(text);
+        WriteUInt16((ushort)texts.Count);
+        foreach (var text in texts) WriteString(text);
     }
 
-    public void Blobs(IReadOnlyCollection<byte[]> blobs)
+    public void WriteBlobs(IReadOnlyCollection<byte[]> blobs)
     {
-        UInt16((ushort)blobs.Count);
-        foreach (var blob in blobs) Blob(blob);
+        WriteUInt16((ushort)blobs.Count);
+        foreach (var blob in blobs) WriteBlob(blob);
     }
 
-    public void Blob(ReadOnlySpan<byte> bytes)
+    public void WriteBlob(ReadOnlySpan<byte> bytes)
     {
-        UInt32((uint)bytes.Length);
+        WriteUInt32((uint)bytes.Length);
         _bytes.AddRange(bytes);
     }
 }

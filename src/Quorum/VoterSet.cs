@@ -11,10 +11,10 @@ public sealed class VoterSet : IEquatable<VoterSet>, IComparable<VoterSet>
     /// <param name="text">The cluster-wide part of the configuration file. Quorum stores and compares it; only the host parses it.</param>
     public VoterSet(QuorumOptions options, string text)
     {
-        (Options, Text) = (options, text);
+        (Options, ClusterConfigurationText) = (options, text);
         var writer = new StateWriter();
-        writer.Options(options);
-        writer.Text(text);
+        writer.WriteQuorumOptions(options);
+        writer.WriteString(text);
         _bytes = writer.ToArray();
     }
 
@@ -22,10 +22,10 @@ public sealed class VoterSet : IEquatable<VoterSet>, IComparable<VoterSet>
     public QuorumOptions Options { get; }
 
     /// <summary>The cluster-wide part of the configuration file, opaque to quorum.</summary>
-    public string Text { get; }
+    public string ClusterConfigurationText { get; }
 
     /// <summary>The serialized form, used on the wire and on disk.</summary>
-    internal ReadOnlySpan<byte> Bytes => _bytes;
+    internal ReadOnlySpan<byte> SerializedBytes => _bytes;
 
     public bool Equals([NotNullWhen(true)] VoterSet? other) => other is not null && _bytes.AsSpan().SequenceEqual(other._bytes);
 
@@ -41,12 +41,12 @@ public sealed class VoterSet : IEquatable<VoterSet>, IComparable<VoterSet>
     /// <summary>Orders voter sets by their bytes. The order is arbitrary but fixed, so all nodes pick the same one of two conflicting sets.</summary>
     public int CompareTo(VoterSet? other) => other is null ? 1 : _bytes.AsSpan().SequenceCompareTo(other._bytes);
 
-    /// <summary>Parses the format of <see cref="Bytes"/>. Returns null if the input is malformed.</summary>
+    /// <summary>Parses the format of <see cref="SerializedBytes"/>. Returns null if the input is malformed.</summary>
     internal static VoterSet? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var options = reader.Options();
-        var text = reader.Text();
+        var options = reader.ReadQuorumOptions();
+        var text = reader.ReadString();
         return reader.IsComplete ? new VoterSet(options, text) : null;
     }
 

@@ -25,10 +25,10 @@ public sealed record VotingConfiguration(
     public uint ProtocolVersion { get; init; }
 
     /// <summary>The nodes that could be quorate alone under an earlier configuration and have not acknowledged a newer one in a primary view, in ascending order.</summary>
-    public IReadOnlyList<NodeId> AbsentSoloNodes { get; init; } = [];
+    public IReadOnlyList<NodeId> AbsentNodesQuorateAlone { get; init; } = [];
 
     /// <summary>Returns a node's votes with any operator override applied, even if the node is currently excluded.</summary>
-    public ulong WeightOf(Voter voter)
+    public ulong GetAssignedVotes(Voter voter)
     {
         foreach (var changed in Votes)
         {
@@ -39,7 +39,7 @@ public sealed record VotingConfiguration(
     }
 
     /// <summary>Returns the votes that count for a node: 0 if it is excluded.</summary>
-    public ulong VotesOf(Voter voter) => Excluded.Contains(voter.Node) ? 0 : WeightOf(voter);
+    public ulong GetEffectiveVotes(Voter voter) => Excluded.Contains(voter.Node) ? 0 : GetAssignedVotes(voter);
 
     /// <summary>Returns this configuration with a different voter set. Vote overrides and exclusions are kept for nodes on which the old and new voter sets agree.</summary>
     /// <param name="file">The new voter set.</param>
@@ -63,11 +63,11 @@ public sealed record VotingConfiguration(
     }
 
     /// <summary>Compares the content of two configurations, ignoring their numbers.</summary>
-    public bool HasContentOf(VotingConfiguration other) =>
-        VoterSet == other.VoterSet && ProtocolVersion == other.ProtocolVersion && Expected == other.Expected && Votes.SequenceEqual(other.Votes) && Excluded.SequenceEqual(other.Excluded) && LastPrimaryMembers.SequenceEqual(other.LastPrimaryMembers) && AbsentSoloNodes.SequenceEqual(other.AbsentSoloNodes);
+    public bool HasSameContentAs(VotingConfiguration other) =>
+        VoterSet == other.VoterSet && ProtocolVersion == other.ProtocolVersion && Expected == other.Expected && Votes.SequenceEqual(other.Votes) && Excluded.SequenceEqual(other.Excluded) && LastPrimaryMembers.SequenceEqual(other.LastPrimaryMembers) && AbsentNodesQuorateAlone.SequenceEqual(other.AbsentNodesQuorateAlone);
 
     /// <summary>Compares both the number and the content of two configurations.</summary>
-    public bool IsSame(VotingConfiguration other) => Number == other.Number && HasContentOf(other);
+    public bool IsSame(VotingConfiguration other) => Number == other.Number && HasSameContentAs(other);
 
     /// <summary>Orders configurations by number. Equal numbers can result from operator changes in two partitions and are ordered by content: by voter set, then with the higher expected votes winning.</summary>
     public static int Compare(VotingConfiguration left, VotingConfiguration right)
@@ -79,23 +79,23 @@ public sealed record VotingConfiguration(
         if (order == 0) order = Compare([.. left.Excluded.Select(n => (ulong)n.Value)], [.. right.Excluded.Select(n => (ulong)n.Value)]);
         if (order == 0) order = Compare([.. left.Votes.SelectMany(v => new[] { v.Node.Value, v.Votes })], [.. right.Votes.SelectMany(v => new[] { v.Node.Value, v.Votes })]);
         if (order == 0) order = Compare([.. left.LastPrimaryMembers.Select(n => (ulong)n.Value)], [.. right.LastPrimaryMembers.Select(n => (ulong)n.Value)]);
-        return order != 0 ? order : Compare([.. left.AbsentSoloNodes.Select(n => (ulong)n.Value)], [.. right.AbsentSoloNodes.Select(n => (ulong)n.Value)]);
+        return order != 0 ? order : Compare([.. left.AbsentNodesQuorateAlone.Select(n => (ulong)n.Value)], [.. right.AbsentNodesQuorateAlone.Select(n => (ulong)n.Value)]);
     }
 
     private static int Compare(ReadOnlySpan<ulong> left, ReadOnlySpan<ulong> right) => left.SequenceCompareTo(right);
 }
 
-/// <summary>The durations of the two kinds of lease: the quorum lease, and the <see cref="QuorumOptions.LinkDown"/> time from which resource and lock leases are derived.</summary>
-public readonly record struct LeaseTimes(TimeSpan Lease, TimeSpan LinkDown)
+/// <summary>The durations of the two kinds of lease: the quorum lease, and the <see cref="QuorumOptions.LinkDownTimeout"/> time from which resource and lock leases are derived.</summary>
+public readonly record struct LeaseDurations(TimeSpan Lease, TimeSpan LinkDown)
 {
     /// <summary>Returns the durations set in the given options.</summary>
-    public static LeaseTimes From(QuorumOptions currentOptions) => new(currentOptions.Lease, currentOptions.LinkDown);
+    public static LeaseDurations From(QuorumOptions currentOptions) => new(currentOptions.LeaseDuration, currentOptions.LinkDownTimeout);
 
     /// <summary>Returns the longer value of each duration.</summary>
-    public LeaseTimes Longer(LeaseTimes other) => new(Lease > other.Lease ? Lease : other.Lease, LinkDown > other.LinkDown ? LinkDown : other.LinkDown);
+    public LeaseDurations Longer(LeaseDurations other) => new(Lease > other.Lease ? Lease : other.Lease, LinkDown > other.LinkDown ? LinkDown : other.LinkDown);
 
     /// <summary>Returns the shorter value of each duration.</summary>
-    public LeaseTimes Shorter(LeaseTimes other) => new(Lease < other.Lease ? Lease : other.Lease, LinkDown < other.LinkDown ? LinkDown : other.LinkDown);
+    public LeaseDurations Shorter(LeaseDurations other) => new(Lease < other.Lease ? Lease : other.Lease, LinkDown < other.LinkDown ? LinkDown : other.LinkDown);
 }
 
 /// <summary>The quorum state that a node persists across restarts.</summary>
@@ -108,15 +108,15 @@ public sealed record QuorumRecord(
     ulong Epoch, IReadOnlyList<NodeId> Members, VotingConfiguration Voting, IReadOnlyList<VotingConfiguration> Pending, ulong HighestExpected)
 {
     /// <summary>The maximum number of pending configurations. Further changes are rejected at this limit.</summary>
-    public const int PendingMax = 32;
+    public const int PendingConfigurationsMax = 32;
 
     /// <summary>Longer lease durations from earlier configurations, which a node outside the view may still be using; zero once those leases have expired.</summary>
-    public LeaseTimes EarlierLeases { get; init; }
+    public LeaseDurations EarlierLeaseDurations { get; init; }
 
     /// <summary>The number of the latest witness grant to a primary view that included this node, or a node that it later met in a primary view. 0 if there was none, or if the record was written under an earlier protocol version.</summary>
-    public uint GrantNumber { get; init; }
+    public uint WitnessGrantNumber { get; init; }
 
-    /// <summary>The nodes that may have been in a primary view before <see cref="GrantNumber"/> that this node knows nothing about, because the two views shared only the witness. In ascending order.</summary>
+    /// <summary>The nodes that may have been in a primary view before <see cref="WitnessGrantNumber"/> that this node knows nothing about, because the two views shared only the witness. In ascending order.</summary>
     public IReadOnlyList<NodeId> UnaccountedNodes { get; init; } = [];
 
     /// <summary>The highest protocol version among the committed and pending configurations. A node that does not support it takes part in no decision.</summary>
@@ -129,8 +129,8 @@ public sealed record QuorumRecord(
     public byte[] Encode()
     {
         var writer = new StateWriter();
-        writer.Record(this);
-        writer.VoterSets(this, null);
+        writer.WriteQuorumRecord(this);
+        writer.WriteVoterSets(this, null);
         return writer.ToArray();
     }
 
@@ -138,9 +138,9 @@ public sealed record QuorumRecord(
     public static QuorumRecord? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var record = reader.Record();
+        var record = reader.ReadQuorumRecord();
         if (record is null || reader.IsComplete) return record;
-        record = reader.VoterSets(record, out _);
+        record = reader.ReadVoterSets(record, out _);
         return reader.IsComplete ? record : null;
     }
 }

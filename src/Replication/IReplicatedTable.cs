@@ -77,7 +77,7 @@ public interface IReplicatedTable
 }
 
 /// <summary>A table whose entire state fits in each state exchange report, and part of which is persisted to survive a full cluster restart.</summary>
-public interface ISmallTable : IReplicatedTable
+public interface IInlineReplicatedTable : IReplicatedTable
 {
     /// <summary>Serializes the entire state. Equal states must produce identical bytes.</summary>
     void Write(StateWriter writer);
@@ -93,7 +93,7 @@ public interface ISmallTable : IReplicatedTable
 }
 
 /// <summary>An in-memory table that is too large for one message. State exchange reports contain only its digest. A member that lacks the state receives a chunked snapshot while the other members continue.</summary>
-public interface ILargeTable : IReplicatedTable
+public interface ISnapshotReplicatedTable : IReplicatedTable
 {
     /// <summary>
     /// Rolls back what the sessions of the given member incarnations were granted after a log position. Called before a primary view begins if an absent node may be quorate alone: that node may not have seen these grants and may issue conflicting ones. The rollback is safe because no client was notified of them.

@@ -10,7 +10,7 @@ public interface IReplicationEffects
     void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits);
 
     /// <summary>Persists the record. The host then calls <see cref="ReplicationNode.OnPersisted"/>, and supplies the latest record at the next startup.</summary>
-    void Persist(TableRecord record);
+    void Persist(PersistedTableState record);
 
     /// <summary>Reports that the operation with this number from <see cref="ReplicationNode.Submit"/> was applied at or before the given log position and is on this node's disk.</summary>
     void OperationDone(ulong number, LogPosition position);

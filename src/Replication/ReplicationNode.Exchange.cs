@@ -12,7 +12,7 @@ public sealed partial class ReplicationNode
 {
     private readonly SortedDictionary<NodeId, (ulong Incarnation, ReplicationReport Report)> _reports = [];
     private ulong _highestEra;
-    private uint _round;
+    private uint _exchangeRound;
     private bool _isExchanging;
     private bool _hasReported;
     private PreviousPrimaryView _previousView;
@@ -23,34 +23,34 @@ public sealed partial class ReplicationNode
     /// <summary>The primary view that directly preceded the current view on this node, or the default value if the previous view was not primary.</summary>
     private readonly record struct PreviousPrimaryView(RingId Ring, int Count, bool EarlierLeasesExpired, bool MustConfirmExpiry);
 
-    private void BeginExchange(View view, bool gainedQuorum, IReplicationEffects effects)
+    private void BeginStateExchange(View view, bool gainedQuorum, IReplicationEffects effects)
     {
         _previousView = IsPrimary && !gainedQuorum ? new PreviousPrimaryView(_view!.Id.Ring, _view.Members.Count, EarlierLeasesExpired, _mustConfirmExpiry) : default;
-        EndPrimary();
+        EndPrimaryView();
         _reports.Clear();
         (_isExchanging, _hasReported) = (true, false);
-        _round = gainedQuorum ? _round + 1 : 0;
+        _exchangeRound = gainedQuorum ? _exchangeRound + 1 : 0;
         _view = view;
-        var isUsed = Position != default || _pending.Count > 0 || _tables.Any(table => !table.IsUnused);
-        if (isUsed) ReportOnce(effects);
+        var isUsed = Position != default || _pendingOperations.Count > 0 || _tables.Any(table => !table.IsUnused);
+        if (isUsed) SendStateReportOnce(effects);
     }
 
     /// <summary>Submits this node's state report, at most once per exchange. Its delivery makes the other members submit theirs.</summary>
-    private void ReportOnce(IReplicationEffects effects)
+    private void SendStateReportOnce(IReplicationEffects effects)
     {
-        if (!_isExchanging || _hasReported || _isInTransition) return;
+        if (!_isExchanging || _hasReported || _isInTransitionalView) return;
         _hasReported = true;
         var writer = BeginMessage(MessageKind.Report);
-        var mustConfirmExpiry = _previousView == default ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.QuorateAlone.Contains(_options.Self) : _previousView.MustConfirmExpiry;   // not null: set by OnView
-        new ReplicationReport(_highestEra, Position, _isFromRecord, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired, mustConfirmExpiry, _lastGrant, WriteState(), WriteLocal(), _announcedPosition, _isProvisional, _protocolVersion).Write(writer);
+        var mustConfirmExpiry = _previousView == default ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.NodesQuorateAlone.Contains(_options.Self) : _previousView.MustConfirmExpiry;   // not null: set by OnView
+        new ReplicationReport(_highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired, mustConfirmExpiry, _lastWitnessGrant, WriteState(), SerializeLocalTableState(), _announcedPosition, _isProvisional, _protocolVersion).Write(writer);
         effects.SubmitSafe(writer.ToArray());
     }
 
-    private bool OnReport(Instant now, NodeId sender, ulong incarnation, ref StateReader reader, IReplicationEffects effects)
+    private bool OnStateReport(Instant now, NodeId sender, ulong incarnation, ref StateReader reader, IReplicationEffects effects)
     {
         if (ReplicationReport.Read(ref reader, _tables.Count) is not { } report) return false;
-        if (!_isExchanging || _isInTransition) return true;
-        ReportOnce(effects);
+        if (!_isExchanging || _isInTransitionalView) return true;
+        SendStateReportOnce(effects);
         if (_reports.TryAdd(sender, (incarnation, report))) TryCompleteExchange(now, effects);
         return true;
     }
@@ -60,34 +60,34 @@ public sealed partial class ReplicationNode
     {
         if (!_isExchanging || MissingReporters.Any() || _quorum is { IsQuorate: true, IsProtocolUpgradePending: true }) return;
         _isExchanging = false;
-        foreach (var node in _quorum!.Outdated) _reports.Remove(node);   // not null: set by OnView
+        foreach (var node in _quorum!.OutdatedMembers) _reports.Remove(node);   // not null: set by OnView
         foreach (var (_, other) in _reports.Values) _highestEra = Math.Max(_highestEra, Math.Max(other.HighestEra, other.Position.Era));
-        if (_quorum.IsQuorate) BeginPrimary(now, effects);
+        if (_quorum.IsQuorate) BeginPrimaryView(now, effects);
     }
 
-    private IEnumerable<NodeId> MissingReporters => _view!.Members.Select(static member => member.Node).Where(node => !_reports.ContainsKey(node) && !_quorum!.Outdated.Contains(node));   // both not null during an exchange
+    private IEnumerable<NodeId> MissingReporters => _view!.Members.Select(static member => member.Node).Where(node => !_reports.ContainsKey(node) && !_quorum!.OutdatedMembers.Contains(node));   // both not null during an exchange
 
-    private void BeginPrimary(Instant now, IReplicationEffects effects)
+    private void BeginPrimaryView(Instant now, IReplicationEffects effects)
     {
-        var newest = FindNewestMember(effects);
+        var newest = FindMemberWithNewestState(effects);
         _adoptedReport = _reports[newest].Report;
 
         // The ring sequence number keeps the era increasing across restarts. The witness's minimum era keeps it increasing when its vote moves between partitions.
         _highestEra = Math.Max(Math.Max(_highestEra + 1, _view!.Id.Ring.Sequence), _quorum!.MinimumEra);
         StartLeaseExpiryWait(FindContinuingMembers(newest), newest);
         RecordWitnessGrant();
-        _startsProvisional = _large is not null && _reports[newest].Report.IsProvisional && !EarlierLeasesExpired;
-        if (_large is null) AdoptState(newest);
+        _startsProvisional = _snapshotTable is not null && _reports[newest].Report.IsProvisional && !EarlierLeasesExpired;
+        if (_snapshotTable is null) AdoptState(newest);
         SetProtocolVersion(_quorum.ProtocolVersion);
         _versionAtViewStart = _protocolVersion;
-        if (_large is not null) BeginSnapshotTransfer(newest, effects);
-        if (!IsReceivingSnapshot) BeginTables(now, effects);
+        if (_snapshotTable is not null) BeginSnapshotTransfer(newest, effects);
+        if (!IsReceivingSnapshot) StartPrimaryViewInTables(now, effects);
         ResendPending(effects);
         if (now >= NextDeadline) SendExpiryConfirmation(effects);
     }
 
     /// <summary>Starts the primary view in the tables once this node holds the newest state.</summary>
-    private void BeginTables(Instant now, IReplicationEffects effects)
+    private void StartPrimaryViewInTables(Instant now, IReplicationEffects effects)
     {
         (Position, IsPrimary, _isProvisional) = (new LogPosition(_highestEra, 0), true, _startsProvisional);
         effects.EraBegan(_highestEra);
@@ -99,7 +99,7 @@ public sealed partial class ReplicationNode
             _tables[table].BeginView(Position, members, EarlierLeasesExpired);
         }
 
-        (_hasChanged, _isFromRecord) = (_small.Count > 0, false);
+        (_hasChanged, _isRestoredFromDisk) = (_inlineTables.Count > 0, false);
         CompleteAppliedOperations();
     }
 
@@ -107,12 +107,12 @@ public sealed partial class ReplicationNode
         new(node, incarnation, report.Local[table], report.ProtocolVersion) { HasDivergentState = !report.HasSameStateAs(_adoptedReport!) || report.HighestEra > report.Position.Era };   // not null in a primary view
 
     /// <summary>Returns the member with the newest state: the highest log position wins, then a live state over one restored from disk, then the lowest node id.</summary>
-    private NodeId FindNewestMember(IReplicationEffects effects)
+    private NodeId FindMemberWithNewestState(IReplicationEffects effects)
     {
         var (newestNode, newest) = (_options.Self, _reports[_options.Self].Report);
         foreach (var (node, (_, report)) in _reports)
         {
-            var isAfter = report.Position == newest.Position && report.IsFromRecord == newest.IsFromRecord ? node < newestNode : report.IsAfter(newest);
+            var isAfter = report.Position == newest.Position && report.IsFromRecord == newest.IsFromRecord ? node < newestNode : report.HasNewerStateThan(newest);
             if (isAfter) (newestNode, newest) = (node, report);
         }
 
@@ -130,8 +130,8 @@ public sealed partial class ReplicationNode
         if (newest == _options.Self) return;
         var report = _reports[newest].Report;
         var reader = new StateReader(report.State) { ProtocolVersion = report.ProtocolVersion };
-        _applied = ReadApplied(ref reader);
-        foreach (var table in _small) table.Read(ref reader);
+        _lastAppliedPerNode = ReadLastAppliedOperations(ref reader);
+        foreach (var table in _inlineTables) table.Read(ref reader);
         Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"state of node {newest}, protocol version {report.ProtocolVersion}");   // the writer runs the same tables, so the state must parse
     }
 
@@ -142,7 +142,7 @@ public sealed partial class ReplicationNode
     private SortedSet<NodeId> FindContinuingMembers(NodeId newest)
     {
         SortedSet<NodeId> continuing = [];
-        if (_quorumGain != QuorumGain.None) return continuing;
+        if (_quorumGain != QuorumGainCause.None) return continuing;
         foreach (var (_, (_, candidate)) in _reports)
         {
             if (candidate.PreviousRing == default || !IsQuorumContinuous(candidate.WitnessGrant) || (_quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking && candidate.PreviousRing != _reports[newest].Report.PreviousRing)) continue;   // not null in a primary view
@@ -161,29 +161,29 @@ public sealed partial class ReplicationNode
     private byte[] WriteState()
     {
         var writer = new StateWriter { ProtocolVersion = _protocolVersion };
-        WriteApplied(writer);
-        foreach (var table in _small) table.Write(writer);
-        _large?.WriteDigest(writer);
+        WriteLastAppliedOperations(writer);
+        foreach (var table in _inlineTables) table.Write(writer);
+        _snapshotTable?.WriteDigest(writer);
         return writer.ToArray();
     }
 
-    private void WriteApplied(StateWriter writer)
+    private void WriteLastAppliedOperations(StateWriter writer)
     {
-        writer.UInt16((ushort)_applied.Count);
-        foreach (var (node, (incarnation, number)) in _applied)
+        writer.WriteUInt16((ushort)_lastAppliedPerNode.Count);
+        foreach (var (node, (incarnation, number)) in _lastAppliedPerNode)
         {
-            writer.Node(node);
-            writer.UInt64(incarnation);
-            writer.UInt64(number);
+            writer.WriteNodeId(node);
+            writer.WriteUInt64(incarnation);
+            writer.WriteUInt64(number);
         }
     }
 
-    private static SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> ReadApplied(ref StateReader reader)
+    private static SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> ReadLastAppliedOperations(ref StateReader reader)
     {
         SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> applied = [];
-        for (var left = reader.Count(sizeof(ushort) + sizeof(ulong) + sizeof(ulong)); left > 0; left--) applied[reader.Node()] = (reader.UInt64(), reader.UInt64());
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(ulong)); left > 0; left--) applied[reader.ReadNodeId()] = (reader.ReadUInt64(), reader.ReadUInt64());
         return applied;
     }
 
-    private byte[][] WriteLocal() => [.. _tables.Select(table => Serialize(table.WriteLocal))];
+    private byte[][] SerializeLocalTableState() => [.. _tables.Select(table => Serialize(table.WriteLocal))];
 }

@@ -17,37 +17,37 @@ namespace Membership.Replication;
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly SortedSet<NodeId> _awaitingExpiry = [];   // members that have not yet sent LeasesExpired
+    private readonly SortedSet<NodeId> _pendingExpiryConfirmers = [];   // members that have not yet sent LeasesExpired
     private readonly SortedSet<NodeId> _awaitingAnyConfirmation = [];     // members that have sent neither LeasesExpired nor IndefinitePartition
-    private Instant _started;
+    private Instant _startedAt;
     private Instant _lastTokenAt;      // the last token handled before this ring, or the startup time if that is later
     private Instant _quorateSince;
-    private QuorumGain _quorumGain;
-    private uint _lastGrant;         // the latest witness grant to a primary view that included this node
+    private QuorumGainCause _quorumGain;
+    private uint _lastWitnessGrant;         // the latest witness grant to a primary view that included this node
     private Instant _confirmExpiryAt = Instant.Never;
     private bool _waitsAfterConfirmedDown;    // restart the wait when a solo-quorate node is confirmed down: it may have issued grants until then
     private bool _mustConfirmExpiry;
-    private bool _hasSentExpiry;
-    private bool _hasSentPartition;
-    private (RingId Ring, Instant Until) _confirmed;
+    private bool _hasSentExpiryConfirmation;
+    private bool _hasSentPartitionConfirmation;
+    private (RingId Ring, Instant Until) _lastRingConfirmation;
 
     /// <summary>Handles the return of the token, which proves that every member has handled it since this node forwarded it. In a quorate view, extends the lease to <paramref name="until"/>.</summary>
     public void OnRingConfirmed(RingId ring, Instant until, IReplicationEffects effects)
     {
-        _confirmed = (ring, until);
+        _lastRingConfirmation = (ring, until);
         if (_view is null || ring != _view.Id.Ring) return;
         RenewLease(effects);
     }
 
     private void RenewLease(IReplicationEffects effects)
     {
-        if (_quorum is not { IsQuorate: true } || _confirmed.Ring != _view!.Id.Ring || _confirmed.Until <= LeaseExpiresAt) return;
-        LeaseExpiresAt = _confirmed.Until;
+        if (_quorum is not { IsQuorate: true } || _lastRingConfirmation.Ring != _view!.Id.Ring || _lastRingConfirmation.Until <= LeaseExpiresAt) return;
+        LeaseExpiresAt = _lastRingConfirmation.Until;
         if (Position != default) effects.LeaseRenewed(LeaseExpiresAt);   // the default position means that no table is in use
     }
 
     /// <summary>The way in which a view that started without quorum gained it.</summary>
-    private enum QuorumGain
+    private enum QuorumGainCause
     {
         /// <summary>The view was quorate as soon as the quorum layer had synchronised its members.</summary>
         None,
@@ -59,7 +59,7 @@ public sealed partial class ReplicationNode
         Other,
     }
 
-    private void RecordWitnessGrant() => _lastGrant = Math.Max(_lastGrant, _quorum!.GrantNumber);   // not null in a primary view
+    private void RecordWitnessGrant() => _lastWitnessGrant = Math.Max(_lastWitnessGrant, _quorum!.WitnessGrantNumber);   // not null in a primary view
 
     /// <summary>
     /// Returns true if no other partition can have been quorate since the primary view that had the given witness grant. Quorums made only of nodes intersect, but quorums that rely on the witness need not
@@ -67,68 +67,68 @@ public sealed partial class ReplicationNode
     /// </summary>
     private bool IsQuorumContinuous(uint lastGrant) => _quorumGain switch
     {
-        QuorumGain.Other => false,
-        QuorumGain.None when !_quorum!.WitnessGranted => true,
-        _ => lastGrant > 0 && _quorum!.GrantNumber - lastGrant <= 1,
+        QuorumGainCause.Other => false,
+        QuorumGainCause.None when !_quorum!.WitnessGranted => true,
+        _ => lastGrant > 0 && _quorum!.WitnessGrantNumber - lastGrant <= 1,
     };
 
     /// <summary>The time after which every earlier lease has expired, under any configuration in which it was granted. Valid only in a primary view.</summary>
-    public TimeSpan LeaseExpiryWait => ReplicationOptions.ExpiryWaitFor(ReplicationOptions.LeaseDurationFor(_quorum!.LongestLeases.LinkDown));   // not null in a primary view
+    public TimeSpan LeaseExpiryWait => ReplicationOptions.GetLeaseExpiryWait(ReplicationOptions.LeaseDurationFor(_quorum!.LongestLeases.LinkDown));   // not null in a primary view
 
     private void StartLeaseExpiryWait(SortedSet<NodeId> continuing, NodeId newest)
     {
-        _awaitingExpiry.Clear();
+        _pendingExpiryConfirmers.Clear();
         var hasContinuing = continuing.Count > 0;
         NodeId[] startingWait = [.. _reports.Keys.Where(node => !hasContinuing || MayHaveBeenQuorateAlone(node, continuing))];
-        _awaitingExpiry.UnionWith(continuing.Where(node => _reports[node].Report.MustConfirmExpiry));
-        _awaitingExpiry.UnionWith(startingWait);
-        if (startingWait.Contains(_options.Self)) _confirmExpiryAt = (IsQuorumContinuous(_lastGrant) && !WasInOtherPrimaryView(newest) ? _lastTokenAt : _quorateSince) + LeaseExpiryWait;
-        _waitsAfterConfirmedDown = _options.ServesRemoteClients && !AreOthersAccountedFor;
+        _pendingExpiryConfirmers.UnionWith(continuing.Where(node => _reports[node].Report.MustConfirmExpiry));
+        _pendingExpiryConfirmers.UnionWith(startingWait);
+        if (startingWait.Contains(_options.Self)) _confirmExpiryAt = (IsQuorumContinuous(_lastWitnessGrant) && !WasInOtherPrimaryView(newest) ? _lastTokenAt : _quorateSince) + LeaseExpiryWait;
+        _waitsAfterConfirmedDown = _options.ServesRemoteClients && !AreSoloQuorateNodesAccountedFor;
         EarlierLeasesExpired = startingWait.Length == 0 && _reports[continuing.Min].Report.EarlierLeasesExpired;
         _awaitingAnyConfirmation.Clear();
-        _awaitingAnyConfirmation.UnionWith(_awaitingExpiry);
-        _hasSentPartition = false;
-        _mustConfirmExpiry = _awaitingExpiry.Contains(_options.Self);
-        _hasSentExpiry = EarlierLeasesExpired || !_mustConfirmExpiry;   // no confirmation is needed from this node
+        _awaitingAnyConfirmation.UnionWith(_pendingExpiryConfirmers);
+        _hasSentPartitionConfirmation = false;
+        _mustConfirmExpiry = _pendingExpiryConfirmers.Contains(_options.Self);
+        _hasSentExpiryConfirmation = EarlierLeasesExpired || !_mustConfirmExpiry;   // no confirmation is needed from this node
     }
 
     /// <summary>Returns true if this node comes from a different primary view than the member whose state is adopted, so that state lacks this node's grants.</summary>
     private bool WasInOtherPrimaryView(NodeId newest) => _quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking && _reports[_options.Self].Report.PreviousRing is var from && from != default && from != _reports[newest].Report.PreviousRing;   // not null in a primary view
 
     /// <summary>Returns true if a node that joins the continuing members must confirm lease expiry. It must if it can be quorate alone under the current or previous voting configuration, because it may have held leases until now and lost track of them in a restart.</summary>
-    private bool MayHaveBeenQuorateAlone(NodeId node, SortedSet<NodeId> continuing) => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !continuing.Contains(node) && (_quorum.QuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);   // not null in a primary view
+    private bool MayHaveBeenQuorateAlone(NodeId node, SortedSet<NodeId> continuing) => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !continuing.Contains(node) && (_quorum.NodesQuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);   // not null in a primary view
 
     /// <summary>True if every node that can be quorate alone is present or confirmed down, and no member renews a lease that the tables do not track.</summary>
-    private bool AreOthersAccountedFor =>
-        !_quorum!.HasUnawareMember && _quorum.QuorateAlone.All(node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));   // both not null in a primary view
+    private bool AreSoloQuorateNodesAccountedFor =>
+        !_quorum!.HasPreVersioningMember && _quorum.NodesQuorateAlone.All(node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));   // both not null in a primary view
 
     private void SendExpiryConfirmation(IReplicationEffects effects)
     {
-        (_hasSentExpiry, _hasSentPartition) = (AreOthersAccountedFor, true);
-        effects.SubmitSafe(BeginMessage(_hasSentExpiry ? MessageKind.LeasesExpired : MessageKind.IndefinitePartition).ToArray());
+        (_hasSentExpiryConfirmation, _hasSentPartitionConfirmation) = (AreSoloQuorateNodesAccountedFor, true);
+        effects.SubmitSafe(BeginMessage(_hasSentExpiryConfirmation ? MessageKind.LeasesExpired : MessageKind.IndefinitePartition).ToArray());
     }
 
     /// <summary>True if expiry confirmations are ignored, which is the case in a transitional view under protocol version 0. Later versions apply them there, because members that delivered them in the regular view may already have started resources, and the table must reflect that.</summary>
-    private bool IgnoresConfirmations => _isInTransition && _protocolVersion < ProtocolFeatures.DurableLeaseExpiry;
+    private bool IgnoresExpiryConfirmations => _isInTransitionalView && _protocolVersion < ProtocolFeatures.DurableLeaseExpiry;
 
     private bool OnPartitionConfirmation(NodeId sender)
     {
-        if (!IsPrimary || IgnoresConfirmations || EarlierLeasesExpired || !_awaitingAnyConfirmation.Remove(sender) || _awaitingAnyConfirmation.Count > 0) return true;
-        NextStep();
-        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _small.Count > 0;
+        if (!IsPrimary || IgnoresExpiryConfirmations || EarlierLeasesExpired || !_awaitingAnyConfirmation.Remove(sender) || _awaitingAnyConfirmation.Count > 0) return true;
+        AdvanceLogPosition();
+        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _inlineTables.Count > 0;
         foreach (var table in _tables) table.OnIndefinitePartition(Position);
         return true;
     }
 
     private bool OnExpiryConfirmation(NodeId sender)
     {
-        if (!IsPrimary || IgnoresConfirmations || EarlierLeasesExpired) return true;
+        if (!IsPrimary || IgnoresExpiryConfirmations || EarlierLeasesExpired) return true;
         _awaitingAnyConfirmation.Remove(sender);
-        _awaitingExpiry.Remove(sender);
-        if (_awaitingExpiry.Count > 0) return true;
+        _pendingExpiryConfirmers.Remove(sender);
+        if (_pendingExpiryConfirmers.Count > 0) return true;
         (EarlierLeasesExpired, _isProvisional) = (true, false);
-        NextStep();
-        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _small.Count > 0;
+        AdvanceLogPosition();
+        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _inlineTables.Count > 0;
         foreach (var table in _tables) table.OnEarlierLeasesExpired(Position);
         return true;
     }

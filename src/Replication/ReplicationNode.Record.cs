@@ -8,53 +8,53 @@ namespace Membership.Replication;
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly Queue<(ulong Number, LogPosition Position)> _unacknowledged = new();   // applied operations that may not be on disk yet
-    private byte[][] _recorded = [];
-    private uint _recordedVersion;
-    private TableRecord? _writing;
+    private readonly Queue<(ulong Number, LogPosition Position)> _operationsAwaitingDisk = new();   // applied operations that may not be on disk yet
+    private byte[][] _persistedTables = [];
+    private uint _persistedProtocolVersion;
+    private PersistedTableState? _recordBeingWritten;
     private bool _hasNewEra;     // a new era began within the view because the step counter was exhausted
     private bool _hasChanged;
-    private bool _isFromRecord;
+    private bool _isRestoredFromDisk;
 
     /// <summary>True if all durable state of the tables is on this node's disk.</summary>
-    public bool IsStored => _writing is null && !_hasChanged;
+    public bool IsFullyPersisted => _recordBeingWritten is null && !_hasChanged;
 
     /// <summary>Reports that a record from <see cref="IReplicationEffects.Persist"/> is durable.</summary>
-    public void OnPersisted(TableRecord record, IReplicationEffects effects)
+    public void OnPersisted(PersistedTableState record, IReplicationEffects effects)
     {
-        if (record.Position == _writing?.Position && record.ProtocolVersion == _writing.ProtocolVersion) _writing = null;
-        EndInput(effects);
+        if (record.Position == _recordBeingWritten?.Position && record.ProtocolVersion == _recordBeingWritten.ProtocolVersion) _recordBeingWritten = null;
+        PersistAndAcknowledge(effects);
     }
 
     /// <summary>Persists changed state and acknowledges the operations that are durable. Called at the end of each input.</summary>
-    public void EndInput(IReplicationEffects effects)
+    public void PersistAndAcknowledge(IReplicationEffects effects)
     {
         if (_hasNewEra) effects.EraBegan(_highestEra);
         _hasNewEra = false;
         if (_hasChanged) PersistIfChanged(effects);
-        while (_writing is null && _unacknowledged.TryDequeue(out var done)) effects.OperationDone(done.Number, done.Position);
+        while (_recordBeingWritten is null && _operationsAwaitingDisk.TryDequeue(out var done)) effects.OperationDone(done.Number, done.Position);
     }
 
     private void PersistIfChanged(IReplicationEffects effects)
     {
         _hasChanged = false;
-        byte[][] state = [.. _small.Select(table => Serialize(table.WriteDurable))];
-        if (_protocolVersion == _recordedVersion && state.Length == _recorded.Length && state.Zip(_recorded).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second))) return;
-        (_recorded, _recordedVersion, _writing) = (state, _protocolVersion, new TableRecord(Position, state) { ProtocolVersion = _protocolVersion });
-        effects.Persist(_writing);
+        byte[][] state = [.. _inlineTables.Select(table => Serialize(table.WriteDurable))];
+        if (_protocolVersion == _persistedProtocolVersion && state.Length == _persistedTables.Length && state.Zip(_persistedTables).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second))) return;
+        (_persistedTables, _persistedProtocolVersion, _recordBeingWritten) = (state, _protocolVersion, new PersistedTableState(Position, state) { ProtocolVersion = _protocolVersion });
+        effects.Persist(_recordBeingWritten);
     }
 
-    private void RestoreRecord(TableRecord record)
+    private void RestoreRecord(PersistedTableState record)
     {
-        if (record.Tables.Count != _small.Count) return;   // written by a release with different tables
-        for (var table = 0; table < _small.Count; table++)
+        if (record.Tables.Count != _inlineTables.Count) return;   // written by a release with different tables
+        for (var table = 0; table < _inlineTables.Count; table++)
         {
             var reader = new StateReader(record.Tables[table]) { ProtocolVersion = record.ProtocolVersion };
-            _small[table].ReadDurable(ref reader);
+            _inlineTables[table].ReadDurable(ref reader);
         }
 
         SetProtocolVersion(record.ProtocolVersion);
-        (Position, _highestEra, _recorded, _recordedVersion, _isFromRecord) = (record.Position, record.Position.Era, [.. record.Tables], record.ProtocolVersion, true);
+        (Position, _highestEra, _persistedTables, _persistedProtocolVersion, _isRestoredFromDisk) = (record.Position, record.Position.Era, [.. record.Tables], record.ProtocolVersion, true);
     }
 
     private byte[] Serialize(Action<StateWriter> write)

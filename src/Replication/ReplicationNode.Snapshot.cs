@@ -13,17 +13,17 @@ public sealed partial class ReplicationNode
     /// <summary>The maximum number of snapshot chunks in flight, so that other traffic can interleave with them.</summary>
     private const int ChunksInFlightMax = 8;
 
-    private readonly Queue<(NodeId Sender, ulong Incarnation, byte[] Message, uint ProtocolVersion)> _postponed = new();
+    private readonly Queue<(NodeId Sender, ulong Incarnation, byte[] Message, uint ProtocolVersion)> _postponedMessages = new();
     private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)>? _appliedInSnapshot;   // the last applied operation per node, as of the incoming snapshot
     private uint _versionAtViewStart;   // the protocol version at the start of the view, used to encode chunks
-    private bool _isSending;
+    private bool _isSendingSnapshot;
     private int _chunksInFlight;
 
     /// <summary>True while this node is in a primary view but is still receiving the snapshot of its table.</summary>
     public bool IsReceivingSnapshot { get; private set; }
 
     /// <summary>True if an absent node can be quorate alone under the current or previous voting configuration.</summary>
-    private bool MayAbsentNodeBeQuorate => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !_quorum.QuorateAlone.All(_reports.ContainsKey);   // not null in a primary view
+    private bool MayAbsentNodeBeQuorate => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !_quorum.NodesQuorateAlone.All(_reports.ContainsKey);   // not null in a primary view
 
     private bool IsInPrimaryView => IsPrimary || IsReceivingSnapshot;
 
@@ -33,67 +33,67 @@ public sealed partial class ReplicationNode
         IsReceivingSnapshot = !_reports[_options.Self].Report.HasSameStateAs(state);
         if (!IsReceivingSnapshot && MayAbsentNodeBeQuorate) RollBackUnannouncedGrants();
         if (newest != _options.Self || _reports.Values.All(other => other.Report.HasSameStateAs(state))) return;
-        _isSending = true;
-        _large!.BeginSnapshot();   // not null: called only with a large table
-        SendChunk(isFirst: true, effects);
-        SendChunks(effects);
+        _isSendingSnapshot = true;
+        _snapshotTable!.BeginSnapshot();   // not null: called only with a large table
+        SendSnapshotChunk(isFirst: true, effects);
+        SendSnapshotChunks(effects);
     }
 
     private void RollBackUnannouncedGrants()
     {
         var announced = _reports.Values.Select(static pair => pair.Report.AnnouncedPosition).Where(announced => !announced.IsAfter(Position)).Aggregate(static (one, other) => one.IsAfter(other) ? one : other);
-        _large!.RollBackAfter(announced, _reports.ToDictionary(static pair => pair.Key, static pair => pair.Value.Incarnation));   // not null: called only with a large table
+        _snapshotTable!.RollBackAfter(announced, _reports.ToDictionary(static pair => pair.Key, static pair => pair.Value.Incarnation));   // not null: called only with a large table
     }
 
-    private void SendChunks(IReplicationEffects effects)
+    private void SendSnapshotChunks(IReplicationEffects effects)
     {
-        while (_isSending && _chunksInFlight < ChunksInFlightMax) SendChunk(isFirst: false, effects);
+        while (_isSendingSnapshot && _chunksInFlight < ChunksInFlightMax) SendSnapshotChunk(isFirst: false, effects);
     }
 
-    private void SendChunk(bool isFirst, IReplicationEffects effects)
+    private void SendSnapshotChunk(bool isFirst, IReplicationEffects effects)
     {
         var chunk = new StateWriter { ProtocolVersion = _versionAtViewStart };
-        _isSending = !_large!.WriteChunk(chunk, _options.SnapshotChunkBytes);
+        _isSendingSnapshot = !_snapshotTable!.WriteChunk(chunk, _options.SnapshotChunkBytes);
         _chunksInFlight++;
         var writer = BeginMessage(MessageKind.SnapshotChunk, _versionAtViewStart);
-        writer.Flag(isFirst);
-        writer.Flag(!_isSending);
-        if (isFirst) WriteApplied(writer);
-        writer.Raw(chunk.ToArray());
+        writer.WriteBoolean(isFirst);
+        writer.WriteBoolean(!_isSendingSnapshot);
+        if (isFirst) WriteLastAppliedOperations(writer);
+        writer.WriteRawBytes(chunk.ToArray());
         effects.SubmitSafe(writer.ToArray());
     }
 
-    private bool OnChunk(Instant now, NodeId sender, ref StateReader reader, IReplicationEffects effects)
+    private bool OnSnapshotChunk(Instant now, NodeId sender, ref StateReader reader, IReplicationEffects effects)
     {
-        if (_large is null) return false;
-        if (_isInTransition) return true;   // the next view starts a new state exchange
+        if (_snapshotTable is null) return false;
+        if (_isInTransitionalView) return true;   // the next view starts a new state exchange
         if (sender == _options.Self)
         {
             _chunksInFlight--;
-            SendChunks(effects);
+            SendSnapshotChunks(effects);
         }
 
         if (!IsReceivingSnapshot) return true;
-        var (isFirst, isLast) = (reader.Flag(), reader.Flag());
-        if (isFirst) _appliedInSnapshot = ReadApplied(ref reader);
-        _large.ReadChunk(ref reader, isFirst, isLast);
+        var (isFirst, isLast) = (reader.ReadBoolean(), reader.ReadBoolean());
+        if (isFirst) _appliedInSnapshot = ReadLastAppliedOperations(ref reader);
+        _snapshotTable.ReadChunk(ref reader, isFirst, isLast);
         Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"protocol version {reader.ProtocolVersion}");   // the writer runs the same table, so the chunk must parse
-        if (isLast) CatchUp(now, effects);
+        if (isLast) ApplyPostponedMessages(now, effects);
         return true;
     }
 
-    private void Postpone(in Delivery delivery, ReadOnlySpan<byte> message)
+    private void PostponeMessage(in Delivery delivery, ReadOnlySpan<byte> message)
     {
-        if (!_isInTransition) _postponed.Enqueue((delivery.Sender, delivery.SenderIncarnation, message.ToArray(), _protocolVersion));
+        if (!_isInTransitionalView) _postponedMessages.Enqueue((delivery.Sender, delivery.SenderIncarnation, message.ToArray(), _protocolVersion));
     }
 
-    private void CatchUp(Instant now, IReplicationEffects effects)
+    private void ApplyPostponedMessages(Instant now, IReplicationEffects effects)
     {
-        (_applied, IsReceivingSnapshot) = (_appliedInSnapshot!, false);   // not null: set by the first chunk
+        (_lastAppliedPerNode, IsReceivingSnapshot) = (_appliedInSnapshot!, false);   // not null: set by the first chunk
         var protocolVersion = _protocolVersion;
         SetProtocolVersion(_versionAtViewStart);
-        BeginTables(now, effects);
-        while (_postponed.TryDequeue(out var postponed))
+        StartPrimaryViewInTables(now, effects);
+        while (_postponedMessages.TryDequeue(out var postponed))
         {
             if (postponed.ProtocolVersion != _protocolVersion) SetProtocolVersion(postponed.ProtocolVersion);
             var reader = new StateReader(postponed.Message);
@@ -106,8 +106,8 @@ public sealed partial class ReplicationNode
 
     private void EndSnapshotTransfer()
     {
-        (IsReceivingSnapshot, _isSending, _chunksInFlight, _appliedInSnapshot) = (false, false, 0, null);
-        _postponed.Clear();
-        _large?.EndSnapshot();
+        (IsReceivingSnapshot, _isSendingSnapshot, _chunksInFlight, _appliedInSnapshot) = (false, false, 0, null);
+        _postponedMessages.Clear();
+        _snapshotTable?.EndSnapshot();
     }
 }

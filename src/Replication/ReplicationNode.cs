@@ -15,16 +15,16 @@ public sealed partial class ReplicationNode
     private readonly ReplicationOptions _options;
     private readonly ulong _incarnation;
     private readonly IReadOnlyList<IReplicatedTable> _tables;
-    private readonly IReadOnlyList<ISmallTable> _small;
-    private readonly ILargeTable? _large;
-    private readonly Queue<PendingOperation> _pending = new();
-    private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> _applied = [];
+    private readonly IReadOnlyList<IInlineReplicatedTable> _inlineTables;
+    private readonly ISnapshotReplicatedTable? _snapshotTable;
+    private readonly Queue<PendingOperation> _pendingOperations = new();
+    private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> _lastAppliedPerNode = [];
     private uint _protocolVersion;   // the protocol version that the local tables use
-    private ulong _lastNumber;
+    private ulong _lastOperationNumber;
     private View? _view;
     private QuorumState? _quorum;
     private bool _isQuorumSynchronized;   // quorum has synchronised this view, so quorum gained later is not inherited from the previous view
-    private bool _isInTransition;
+    private bool _isInTransitionalView;
     private LogPosition _announcedPosition;   // the last position reached in a primary view before its transitional view or loss of quorum
 
     /// <summary>A local operation that is not yet known to be committed.</summary>
@@ -34,9 +34,9 @@ public sealed partial class ReplicationNode
     /// <param name="incarnation">The short id of this incarnation.</param>
     /// <param name="tables">The tables, which must be the same and in the same order on all nodes. A large table must be the only table.</param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
-    public ReplicationNode(ReplicationOptions options, ulong incarnation, IReadOnlyList<IReplicatedTable> tables, TableRecord? record)
+    public ReplicationNode(ReplicationOptions options, ulong incarnation, IReadOnlyList<IReplicatedTable> tables, PersistedTableState? record)
     {
-        (_options, _incarnation, _tables, _small, _large) = (options, incarnation, tables, [.. tables.OfType<ISmallTable>()], tables.OfType<ILargeTable>().SingleOrDefault());
+        (_options, _incarnation, _tables, _inlineTables, _snapshotTable) = (options, incarnation, tables, [.. tables.OfType<IInlineReplicatedTable>()], tables.OfType<ISnapshotReplicatedTable>().SingleOrDefault());
         if (record is not null) RestoreRecord(record);
     }
 
@@ -53,46 +53,46 @@ public sealed partial class ReplicationNode
     public Instant LeaseExpiresAt { get; private set; }
 
     /// <summary>The number of malformed messages that were dropped.</summary>
-    public long Malformed { get; private set; }
+    public long MalformedMessageCount { get; private set; }
 
     /// <summary>The members whose state report is still missing. The tables are blocked until all have reported. A member that never reports runs a release without these tables.</summary>
-    public IReadOnlyList<NodeId> AwaitedMembers => _isExchanging && _hasReported ? [.. MissingReporters] : [];
+    public IReadOnlyList<NodeId> MembersYetToReport => _isExchanging && _hasReported ? [.. MissingReporters] : [];
 
     /// <summary>The number up to which all local operations are finished: they were applied to the current state or to a state that has since been discarded.</summary>
-    public ulong LastDone => _pending.TryPeek(out var next) ? next.Number - 1 : _lastNumber;
+    public ulong LastCompletedOperation => _pendingOperations.TryPeek(out var next) ? next.Number - 1 : _lastOperationNumber;
 
     /// <summary>The number that <see cref="Submit"/> will assign to the next accepted operation.</summary>
-    public ulong NextNumber => _lastNumber + 1;
+    public ulong NextOperationNumber => _lastOperationNumber + 1;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
-    public Instant NextDeadline => _hasSentExpiry || !IsInPrimaryView || (_hasSentPartition && !AreOthersAccountedFor) ? Instant.Never : _confirmExpiryAt;
+    public Instant NextDeadline => _hasSentExpiryConfirmation || !IsInPrimaryView || (_hasSentPartitionConfirmation && !AreSoloQuorateNodesAccountedFor) ? Instant.Never : _confirmExpiryAt;
 
     /// <summary>Returns true if a resource or lock replication message is a state exchange report.</summary>
-    public static bool IsReport(ReadOnlySpan<byte> message) =>
-        (MessageKind)(message[0] % ReplicationOptions.ResourceKinds) is MessageKind.Report or MessageKind.VersionedOffset;
+    public static bool IsStateReport(ReadOnlySpan<byte> message) =>
+        (MessageKind)(message[0] % ReplicationOptions.FirstResourceMessageKind) is MessageKind.Report or MessageKind.VersionedOffset;
 
     /// <summary>Records the startup time. A previous incarnation may have renewed a lease until this instant.</summary>
-    public void Start(Instant now) => _started = now;
+    public void Start(Instant now) => _startedAt = now;
 
     /// <summary>Submits an operation that all members apply at the same log position, and resends it until it is applied. Returns its number, or 0 if too many operations are in flight.</summary>
     /// <remarks>If <paramref name="reportsDone"/> is false, <see cref="IReplicationEffects.OperationDone"/> is not called, so acknowledgements do not accumulate behind a hung disk.</remarks>
     public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, LatencyHint latencyHint = LatencyHint.AnyMemberWaits, bool reportsDone = true)
     {
-        if (_pending.Count >= _options.OperationsMax) return 0;
-        var pending = new PendingOperation(++_lastNumber, (byte)table, operation.ToArray(), _protocolVersion, reportsDone);
-        _pending.Enqueue(pending);
-        if (IsInPrimaryView && !_isInTransition) Send(pending, latencyHint, effects);
-        else ReportOnce(effects);
+        if (_pendingOperations.Count >= _options.PendingOperationsMax) return 0;
+        var pending = new PendingOperation(++_lastOperationNumber, (byte)table, operation.ToArray(), _protocolVersion, reportsDone);
+        _pendingOperations.Enqueue(pending);
+        if (IsInPrimaryView && !_isInTransitionalView) SendOperation(pending, latencyHint, effects);
+        else SendStateReportOnce(effects);
         return pending.Number;
     }
 
     /// <summary>Cancels a pending operation so that it is not resent in a later view. If it has already been sent in the current view, it may still be applied there.</summary>
-    public void Withdraw(ulong number)
+    public void CancelPendingOperation(ulong number)
     {
-        for (var left = _pending.Count; left > 0; left--)
+        for (var left = _pendingOperations.Count; left > 0; left--)
         {
-            var pending = _pending.Dequeue();
-            if (pending.Number != number) _pending.Enqueue(pending);
+            var pending = _pendingOperations.Dequeue();
+            if (pending.Number != number) _pendingOperations.Enqueue(pending);
         }
     }
 
@@ -104,19 +104,19 @@ public sealed partial class ReplicationNode
     /// <param name="effects">The receiver of the resulting effects.</param>
     public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken, IReplicationEffects effects)
     {
-        if (view.Transitional)
+        if (view.IsTransitional)
         {
-            if (!_isInTransition) RecordAnnouncedPosition();
-            _isInTransition = true;
+            if (!_isInTransitionalView) RecordAnnouncedPosition();
+            _isInTransitionalView = true;
             foreach (var table in _tables) table.Suspend();
             return;
         }
 
-        _isInTransition = false;
+        _isInTransitionalView = false;
         (_quorum, _isQuorumSynchronized) = (quorum, !quorum.IsSynchronizing);
-        (_lastTokenAt, _quorateSince) = (lastToken > _started ? lastToken : _started, now);
-        _quorumGain = QuorumGain.None;
-        BeginExchange(view, gainedQuorum: false, effects);
+        (_lastTokenAt, _quorateSince) = (lastToken > _startedAt ? lastToken : _startedAt, now);
+        _quorumGain = QuorumGainCause.None;
+        BeginStateExchange(view, gainedQuorum: false, effects);
         RenewLease(effects);
     }
 
@@ -127,16 +127,16 @@ public sealed partial class ReplicationNode
         var gainedQuorum = _isQuorumSynchronized && becameQuorate;
         var isByWitness = quorum.WitnessGranted && _quorum is { WitnessGranted: false };
         _quorum = quorum;
-        if (_view is null || quorum.View?.Id != _view.Id || _isInTransition) return;
+        if (_view is null || quorum.View?.Id != _view.Id || _isInTransitionalView) return;
         _isQuorumSynchronized |= !quorum.IsSynchronizing;
         if (becameQuorate) _quorateSince = now;
-        if (gainedQuorum) _quorumGain = isByWitness ? QuorumGain.ByWitness : QuorumGain.Other;
+        if (gainedQuorum) _quorumGain = isByWitness ? QuorumGainCause.ByWitness : QuorumGainCause.Other;
         if (IsInPrimaryView && !quorum.IsQuorate)
         {
             RecordAnnouncedPosition();
-            EndPrimary();
+            EndPrimaryView();
         }
-        else if (gainedQuorum && !_isExchanging) BeginExchange(_view, gainedQuorum: true, effects);
+        else if (gainedQuorum && !_isExchanging) BeginStateExchange(_view, gainedQuorum: true, effects);
         else TryCompleteExchange(now, effects);   // the exchange may have been waiting for a member now known to be outdated
         if (IsInPrimaryView && quorum.ProtocolVersion != _protocolVersion)
         {
@@ -154,11 +154,11 @@ public sealed partial class ReplicationNode
     {
         var reader = new StateReader(payload);
         var (kind, ring, round) = ReadHeader(ref reader);
-        if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _round) return;   // stale view or round; the sender resends it if it is still needed
+        if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _exchangeRound) return;   // stale view or round; the sender resends it if it is still needed
         if (reader.ProtocolVersion > _options.SupportedProtocolVersion) return;   // this node takes no part in replication until it is upgraded
-        if (kind == MessageKind.Report) CountIfMalformed(OnReport(now, delivery.Sender, delivery.SenderIncarnation, ref reader, effects));
-        else if (kind == MessageKind.SnapshotChunk) CountIfMalformed(OnChunk(now, delivery.Sender, ref reader, effects));
-        else if (IsReceivingSnapshot) Postpone(delivery, payload);
+        if (kind == MessageKind.Report) CountIfMalformed(OnStateReport(now, delivery.Sender, delivery.SenderIncarnation, ref reader, effects));
+        else if (kind == MessageKind.SnapshotChunk) CountIfMalformed(OnSnapshotChunk(now, delivery.Sender, ref reader, effects));
+        else if (IsReceivingSnapshot) PostponeMessage(delivery, payload);
         else ApplyMessage(kind, delivery.Sender, delivery.SenderIncarnation, ref reader);
     }
 
@@ -166,7 +166,7 @@ public sealed partial class ReplicationNode
     public void OnTick(Instant now, IReplicationEffects effects)
     {
         if (now < NextDeadline) return;
-        if (_waitsAfterConfirmedDown && AreOthersAccountedFor) (_waitsAfterConfirmedDown, _confirmExpiryAt) = (false, now + LeaseExpiryWait);
+        if (_waitsAfterConfirmedDown && AreSoloQuorateNodesAccountedFor) (_waitsAfterConfirmedDown, _confirmExpiryAt) = (false, now + LeaseExpiryWait);
         else SendExpiryConfirmation(effects);
     }
 
@@ -200,26 +200,26 @@ public sealed partial class ReplicationNode
         _ => false,
     });
 
-    private void CountIfMalformed(bool isWellFormed) => Malformed += isWellFormed ? 0 : 1;
+    private void CountIfMalformed(bool isWellFormed) => MalformedMessageCount += isWellFormed ? 0 : 1;
 
     private StateWriter BeginMessage(MessageKind kind) => BeginMessage(kind, _protocolVersion);
 
     private StateWriter BeginMessage(MessageKind kind, uint protocolVersion)
     {
         var writer = new StateWriter { ProtocolVersion = protocolVersion };
-        writer.Byte((byte)(_options.FirstKind + (byte)(protocolVersion >= ProtocolFeatures.VersionedTables ? kind + (byte)MessageKind.VersionedOffset : kind)));
-        writer.Ring(_view!.Id.Ring);   // not null: called only within a view
-        writer.UInt32(_round);
-        if (protocolVersion >= ProtocolFeatures.VersionedTables) writer.UInt32(protocolVersion);
+        writer.WriteByte((byte)(_options.FirstMessageKind + (byte)(protocolVersion >= ProtocolFeatures.VersionedTables ? kind + (byte)MessageKind.VersionedOffset : kind)));
+        writer.WriteRingId(_view!.Id.Ring);   // not null: called only within a view
+        writer.WriteUInt32(_exchangeRound);
+        if (protocolVersion >= ProtocolFeatures.VersionedTables) writer.WriteUInt32(protocolVersion);
         return writer;
     }
 
     private (MessageKind Kind, RingId Ring, uint Round) ReadHeader(ref StateReader reader)
     {
-        var kind = (MessageKind)(reader.Byte() - _options.FirstKind);
-        var (ring, round) = (reader.Ring(), reader.UInt32());
+        var kind = (MessageKind)(reader.ReadByte() - _options.FirstMessageKind);
+        var (ring, round) = (reader.ReadRingId(), reader.ReadUInt32());
         if (kind < MessageKind.VersionedOffset) return (kind, ring, round);
-        reader.ProtocolVersion = reader.UInt32();
+        reader.ProtocolVersion = reader.ReadUInt32();
         return ((MessageKind)(kind - MessageKind.VersionedOffset), ring, round);
     }
 
@@ -233,56 +233,56 @@ public sealed partial class ReplicationNode
     /// <summary>Rewrites and resends the pending local operations after a change of view or protocol version.</summary>
     private void ResendPending(IReplicationEffects effects)
     {
-        for (var left = _pending.Count; left > 0; left--)
+        for (var left = _pendingOperations.Count; left > 0; left--)
         {
-            var pending = _pending.Dequeue();
+            var pending = _pendingOperations.Dequeue();
             pending = pending with { Payload = _tables[pending.Table].Rewrite(pending.Payload, pending.ProtocolVersion), ProtocolVersion = _protocolVersion };
-            _pending.Enqueue(pending);
-            Send(pending, LatencyHint.AnyMemberWaits, effects);
+            _pendingOperations.Enqueue(pending);
+            SendOperation(pending, LatencyHint.AnyMemberWaits, effects);
         }
     }
 
-    private void Send(in PendingOperation pending, LatencyHint latencyHint, IReplicationEffects effects)
+    private void SendOperation(in PendingOperation pending, LatencyHint latencyHint, IReplicationEffects effects)
     {
         var writer = BeginMessage(MessageKind.Operation);
-        writer.UInt64(pending.Number);
-        writer.Byte(pending.Table);
-        writer.Blob(pending.Payload);
+        writer.WriteUInt64(pending.Number);
+        writer.WriteByte(pending.Table);
+        writer.WriteBlob(pending.Payload);
         effects.SubmitSafe(writer.ToArray(), latencyHint);
     }
 
     private bool OnOperation(NodeId sender, ulong incarnation, ref StateReader reader)
     {
-        var (number, table) = (reader.UInt64(), reader.Byte());
-        var payload = reader.Blob();
+        var (number, table) = (reader.ReadUInt64(), reader.ReadByte());
+        var payload = reader.ReadBlob();
         if (!reader.IsComplete || table >= _tables.Count) return false;
         if (reader.ProtocolVersion != _protocolVersion) return true;   // the sender re-encodes and resends it
-        if (!IsPrimary || (_applied.TryGetValue(sender, out var last) && last.Incarnation == incarnation && number <= last.Number)) return true;
-        _applied[sender] = (incarnation, number);
-        NextStep();
+        if (!IsPrimary || (_lastAppliedPerNode.TryGetValue(sender, out var last) && last.Incarnation == incarnation && number <= last.Number)) return true;
+        _lastAppliedPerNode[sender] = (incarnation, number);
+        AdvanceLogPosition();
         _tables[table].Apply(Position, sender, payload);
-        _hasChanged = _small.Count > 0;
+        _hasChanged = _inlineTables.Count > 0;
 
         // An operation delivered in a transitional view may be missing from the next primary view's state, so it stays pending until that state exchange.
-        if (!_isInTransition) CompleteAppliedOperations();
+        if (!_isInTransitionalView) CompleteAppliedOperations();
         return true;
     }
 
     /// <summary>Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era before the step overflows.</summary>
-    private void NextStep()
+    private void AdvanceLogPosition()
     {
-        var isLast = Position.Step >= (_protocolVersion >= ProtocolFeatures.BoundedEras ? _options.StepsMax : uint.MaxValue);
+        var isLast = Position.Step >= (_protocolVersion >= ProtocolFeatures.BoundedEras ? _options.StepsPerEraMax : uint.MaxValue);
         Position = isLast ? new LogPosition(++_highestEra, 0) : Position with { Step = Position.Step + 1 };
         _hasNewEra |= isLast;
     }
 
     private void CompleteAppliedOperations()
     {
-        if (!_applied.TryGetValue(_options.Self, out var last) || last.Incarnation != _incarnation) return;
-        while (_pending.TryPeek(out var pending) && pending.Number <= last.Number)
+        if (!_lastAppliedPerNode.TryGetValue(_options.Self, out var last) || last.Incarnation != _incarnation) return;
+        while (_pendingOperations.TryPeek(out var pending) && pending.Number <= last.Number)
         {
-            _pending.Dequeue();
-            if (pending.ReportsDone) _unacknowledged.Enqueue((pending.Number, Position));
+            _pendingOperations.Dequeue();
+            if (pending.ReportsDone) _operationsAwaitingDisk.Enqueue((pending.Number, Position));
         }
     }
 
@@ -291,7 +291,7 @@ public sealed partial class ReplicationNode
         if (IsPrimary) _announcedPosition = Position;
     }
 
-    private void EndPrimary()
+    private void EndPrimaryView()
     {
         EndSnapshotTransfer();
         if (!IsPrimary) return;

@@ -10,16 +10,16 @@ public sealed record ReplicationOptions
     public required NodeId Self { get; init; }
 
     /// <summary>The first message kind for resource replication. These messages share a service with quorum messages, and a node ignores kinds that it does not know.</summary>
-    public const byte ResourceKinds = 16;
+    public const byte FirstResourceMessageKind = 16;
 
     /// <summary>The first message kind for lock replication. Locks are replicated separately, so a member whose release lacks locks blocks only locks and not resources.</summary>
-    public const byte LockKinds = 32;
+    public const byte FirstLockMessageKind = 32;
 
     /// <summary>True if clients on other hosts use these tables' grants. Such a grant can outlive the node that issued it by one lease.</summary>
     public bool ServesRemoteClients { get; init; }
 
     /// <summary>The first message kind (first byte) used for these tables.</summary>
-    public byte FirstKind { get; init; } = ResourceKinds;
+    public byte FirstMessageKind { get; init; } = FirstResourceMessageKind;
 
     /// <summary>The highest protocol version that this node supports. It cannot read messages encoded for later versions.</summary>
     public uint SupportedProtocolVersion { get; init; } = ProtocolVersions.Newest;
@@ -28,13 +28,13 @@ public sealed record ReplicationOptions
     public int SnapshotChunkBytes { get; init; }
 
     /// <summary>The maximum number of local operations in flight.</summary>
-    public int OperationsMax { get; init; } = 65536;
+    public int PendingOperationsMax { get; init; } = 65536;
 
     /// <summary>The maximum number of steps per era in protocol versions above 0. It must be the same on all nodes.</summary>
-    public ulong StepsMax { get; init; } = (1 << 22) - 1;
+    public ulong StepsPerEraMax { get; init; } = (1 << 22) - 1;
 
     /// <summary>Returns how long a node waits before confirming that other nodes' leases have expired: the lease duration plus a margin for clock drift.</summary>
-    public static TimeSpan ExpiryWaitFor(TimeSpan lease) => lease + (lease / QuorumOptions.ClockDriftDivisor);
+    public static TimeSpan GetLeaseExpiryWait(TimeSpan lease) => lease + (lease / QuorumOptions.ClockDriftDivisor);
 
     /// <summary>Returns the lease duration for a ring that declares a silent node dead after <paramref name="linkDown"/>. The token stops for about that long after a failure, and a healthy node's lease must outlast the pause.</summary>
     public static TimeSpan LeaseDurationFor(TimeSpan linkDown)

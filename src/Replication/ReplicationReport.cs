@@ -20,7 +20,7 @@ namespace Membership.Replication;
 internal sealed record ReplicationReport(ulong HighestEra, LogPosition Position, bool IsFromRecord, RingId PreviousRing, int PreviousMemberCount, bool EarlierLeasesExpired, bool MustConfirmExpiry, uint WitnessGrant, byte[] State, IReadOnlyList<byte[]> Local, LogPosition AnnouncedPosition, bool IsProvisional, uint ProtocolVersion)
 {
     /// <summary>Returns true if this report's state is newer. An established state beats a provisional one; then the later log position wins; then a live state beats one restored from disk.</summary>
-    public bool IsAfter(ReplicationReport other)
+    public bool HasNewerStateThan(ReplicationReport other)
     {
         if (IsProvisional != other.IsProvisional) return other.IsProvisional;
         return Position.IsAfter(other.Position) || (Position == other.Position && !IsFromRecord && other.IsFromRecord);
@@ -30,33 +30,33 @@ internal sealed record ReplicationReport(ulong HighestEra, LogPosition Position,
 
     public void Write(StateWriter writer)
     {
-        writer.UInt64(HighestEra);
-        writer.UInt64(Position.Era);
-        writer.UInt64(Position.Step);
-        writer.Flag(IsFromRecord);
-        writer.Ring(PreviousRing);
-        writer.UInt16((ushort)PreviousMemberCount);
-        writer.Flag(EarlierLeasesExpired);
-        writer.Flag(MustConfirmExpiry);
-        writer.UInt32(WitnessGrant);
-        writer.Blob(State);
-        writer.Blobs(Local);
+        writer.WriteUInt64(HighestEra);
+        writer.WriteUInt64(Position.Era);
+        writer.WriteUInt64(Position.Step);
+        writer.WriteBoolean(IsFromRecord);
+        writer.WriteRingId(PreviousRing);
+        writer.WriteUInt16((ushort)PreviousMemberCount);
+        writer.WriteBoolean(EarlierLeasesExpired);
+        writer.WriteBoolean(MustConfirmExpiry);
+        writer.WriteUInt32(WitnessGrant);
+        writer.WriteBlob(State);
+        writer.WriteBlobs(Local);
         if (ProtocolVersion < ProtocolFeatures.VersionedTables) return;
-        writer.UInt64(AnnouncedPosition.Era);
-        writer.UInt64(AnnouncedPosition.Step);
-        writer.Flag(IsProvisional);
+        writer.WriteUInt64(AnnouncedPosition.Era);
+        writer.WriteUInt64(AnnouncedPosition.Step);
+        writer.WriteBoolean(IsProvisional);
     }
 
     public static ReplicationReport? Read(ref StateReader reader, int tables)
     {
-        var highest = reader.UInt64();
-        var position = new LogPosition(reader.UInt64(), reader.UInt64());
-        var isFromRecord = reader.Flag();
-        var (from, count, earlierLeasesExpired, mustConfirmExpiry) = (reader.Ring(), reader.UInt16(), reader.Flag(), reader.Flag());
-        var grant = reader.UInt32();
-        var state = reader.Blob().ToArray();
-        var local = reader.Blobs();
-        var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables ? (new LogPosition(reader.UInt64(), reader.UInt64()), reader.Flag()) : default;
+        var highest = reader.ReadUInt64();
+        var position = new LogPosition(reader.ReadUInt64(), reader.ReadUInt64());
+        var isFromRecord = reader.ReadBoolean();
+        var (from, count, earlierLeasesExpired, mustConfirmExpiry) = (reader.ReadRingId(), reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
+        var grant = reader.ReadUInt32();
+        var state = reader.ReadBlob().ToArray();
+        var local = reader.ReadBlobs();
+        var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables ? (new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadBoolean()) : default;
         return reader.IsComplete && local.Length == tables ? new ReplicationReport(highest, position, isFromRecord, from, count, earlierLeasesExpired, mustConfirmExpiry, grant, state, local, announced, isProvisional || position == default, reader.ProtocolVersion) : null;
     }
 }

@@ -7,7 +7,7 @@ namespace Membership.Requests;
 /// </remarks>
 public sealed class BatchSignal
 {
-    private TaskCompletionSource? _armed;
+    private TaskCompletionSource? _waiterCompletion;
 
     /// <summary>Returns true if the waiter currently has so little work that the ring thread may run it inline. Null means never.</summary>
     public Func<bool>? CanRunInline { get; set; }
@@ -16,28 +16,28 @@ public sealed class BatchSignal
     public bool IsQueued { get; set; }
 
     /// <summary>Returns a task that completes at the next <see cref="Raise"/>.</summary>
-    public Task Arm()
+    public Task WaitForNextRaise()
     {
-        var armed = Volatile.Read(ref _armed);
+        var armed = Volatile.Read(ref _waiterCompletion);
         if (armed is not null) return armed.Task;
         var created = new TaskCompletionSource(CanRunInline is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
-        return (Interlocked.CompareExchange(ref _armed, created, null) ?? created).Task;
+        return (Interlocked.CompareExchange(ref _waiterCompletion, created, null) ?? created).Task;
     }
 
     /// <summary>Wakes the waiters on the thread pool. They see all writes made before this call.</summary>
     public void Raise()
     {
-        if (TakeArmed() is not { } armed) return;
+        if (TakeWaiterCompletion() is not { } armed) return;
         if (armed.Task.CreationOptions.HasFlag(TaskCreationOptions.RunContinuationsAsynchronously)) armed.TrySetResult();
         else ThreadPool.UnsafeQueueUserWorkItem(static armed => armed.TrySetResult(), armed, preferLocal: false);
     }
 
     /// <summary>Wakes the waiters, and runs their continuations on the calling thread if <see cref="CanRunInline"/> was set when they armed the signal.</summary>
-    public void RaiseInline() => TakeArmed()?.TrySetResult();
+    public void RaiseInline() => TakeWaiterCompletion()?.TrySetResult();
 
-    private TaskCompletionSource? TakeArmed()
+    private TaskCompletionSource? TakeWaiterCompletion()
     {
         Interlocked.MemoryBarrier();
-        return Volatile.Read(ref _armed) is null ? null : Interlocked.Exchange(ref _armed, null);
+        return Volatile.Read(ref _waiterCompletion) is null ? null : Interlocked.Exchange(ref _waiterCompletion, null);
     }
 }

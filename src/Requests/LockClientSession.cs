@@ -29,8 +29,8 @@ public abstract class LockClientSession
     {
         switch (lockEvent.Kind)
         {
-            case LockEventKind.Granted: Enqueue(new HoldResponse { Granted = new LockGranted { Request = lockEvent.Request, Mode = ProtoLocks.ToProto(lockEvent.Mode), Token = lockEvent.Token, Value = ByteString.CopyFrom(lockEvent.Value), InDoubt = lockEvent.IsInDoubt, Takings = lockEvent.AcquisitionsAllowed } }); break;
-            case LockEventKind.Wanted: Enqueue(new HoldResponse { Wanted = new LockWanted { Request = lockEvent.Request, Mode = ProtoLocks.ToProto(lockEvent.Mode) } }); break;
+            case LockEventKind.Granted: Enqueue(new HoldResponse { Granted = new LockGranted { Request = lockEvent.Request, Mode = LockProtoConverter.ToProto(lockEvent.Mode), Token = lockEvent.Token, Value = ByteString.CopyFrom(lockEvent.Value), InDoubt = lockEvent.IsInDoubt, Takings = lockEvent.LocalAcquisitionsAllowed } }); break;
+            case LockEventKind.Wanted: Enqueue(new HoldResponse { Wanted = new LockWanted { Request = lockEvent.Request, Mode = LockProtoConverter.ToProto(lockEvent.Mode) } }); break;
             case LockEventKind.Busy: Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Busy, "another client holds the lock, or may still hold it")); break;
             case LockEventKind.Deadlock: Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Deadlock, $"waiting would deadlock: {lockEvent.DeadlockDescription ?? "another holder is already waiting for this one"}")); break;
             case LockEventKind.Lost: Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, or this node was partitioned from the cluster"); break;
@@ -46,12 +46,12 @@ public abstract class LockClientSession
     }
 
     /// <summary>Records how many locks the session holds or requests. Called on the ring thread, before their responses arrive.</summary>
-    public void ExpectResponsesFor(int lockCount) => PeakLockCount = Math.Max(PeakLockCount, lockCount);
+    public void UpdatePeakLockCount(int lockCount) => PeakLockCount = Math.Max(PeakLockCount, lockCount);
 
-    public void Refuse(ulong request, LockRefusal reason, string message) => Send(CreateRefusal(request, reason, message));
+    public void RejectRequest(ulong request, LockRefusal reason, string message) => Send(CreateRefusal(request, reason, message));
 
     /// <summary>Marks the client as unregistered from this daemon.</summary>
-    public void Detach() => _detached.TrySetResult();
+    public void MarkDetached() => _detached.TrySetResult();
 
     protected void Close(string reason)
     {

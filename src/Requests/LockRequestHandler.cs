@@ -13,7 +13,7 @@ public static class LockRequestHandler
     public const string TooManyInFlightMessage = "too many lock requests are in progress on this node; try again when some have completed";
 
     /// <summary>The maximum number of locks in one ListLocks response.</summary>
-    private const int NamesMax = 1000;
+    private const int LocksPerPageMax = 1000;
 
     /// <summary>Handles one validated request. The client receives the result immediately or later as an event.</summary>
     public static void HandleRequest(MembershipNode node, Instant now, INodeEffects effects, uint session, LockClientSession client, Proto.HoldRequest request)
@@ -39,15 +39,15 @@ public static class LockRequestHandler
     }
 
     /// <summary>Lists one page of the cluster's locks, as this node knows them.</summary>
-    public static Proto.ListLocksResponse List(MembershipNode node, Proto.ListLocksRequest request)
+    public static Proto.ListLocksResponse ListLocks(MembershipNode node, Proto.ListLocksRequest request)
     {
         var locks = node.Locks;
         var awaited = node.NodesBlockingLocks;
-        var isQuorate = locks.IsLive || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.IsReceivingLockSnapshot);   // the lock table is not synchronized while nobody uses locks
-        var answer = new Proto.ListLocksResponse { Quorate = isQuorate, Clear = locks.IsLive ? locks.EarlierLeasesExpired : isQuorate, Awaits = { awaited.Select(static node => (uint)node.Value) }, Behind = node.IsReceivingLockSnapshot };
-        var found = request.Name.Length == 0 ? locks.LocksAfter(request.After).Take(NamesMax + 1).ToList() : locks.Find(request.Name) is { } only ? [only] : [];
-        answer.More = found.Count > NamesMax;
-        answer.Locks.AddRange(found.Take(NamesMax).Select(ProtoLocks.ToProto));
+        var isQuorate = locks.HasCurrentTableInPrimaryView || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.IsReceivingLockSnapshot);   // the lock table is not synchronized while nobody uses locks
+        var answer = new Proto.ListLocksResponse { Quorate = isQuorate, Clear = locks.HasCurrentTableInPrimaryView ? locks.EarlierLeasesExpired : isQuorate, Awaits = { awaited.Select(static node => (uint)node.Value) }, Behind = node.IsReceivingLockSnapshot };
+        var found = request.Name.Length == 0 ? locks.LocksAfter(request.After).Take(LocksPerPageMax + 1).ToList() : locks.Find(request.Name) is { } only ? [only] : [];
+        answer.More = found.Count > LocksPerPageMax;
+        answer.Locks.AddRange(found.Take(LocksPerPageMax).Select(LockProtoConverter.ToProto));
         return answer;
     }
 
@@ -56,12 +56,12 @@ public static class LockRequestHandler
     {
         if (requests.Any(static one => one.NoWait) && !node.Quorum.IsQuorate)
         {
-            foreach (var one in requests) client.Refuse(one.Request, Proto.LockRefusal.NotQuorate, $"this node cannot grant locks without quorum: {node.Quorum.Reason}");
+            foreach (var one in requests) client.RejectRequest(one.Request, Proto.LockRefusal.NotQuorate, $"this node cannot grant locks without quorum: {node.Quorum.Reason}");
             return;
         }
 
         LockOperation.Acquire[] operations = [.. requests.Select(one => LockRequests.ToOperation(session, one))];
-        client.ExpectResponsesFor(node.Locks.CountOf(node.Locks.IdOf(session)) + operations.Length);
+        client.UpdatePeakLockCount(node.Locks.CountSessionLocks(node.Locks.GetSessionId(session)) + operations.Length);
         var answer = node.AcquireLocks(now, session, operations, effects);
         foreach (var one in requests) RefuseIfRejected(client, one.Request, answer);
     }
@@ -70,17 +70,17 @@ public static class LockRequestHandler
     {
         switch (answer)
         {
-            case LockSubmitResult.TooManyInFlight: client.Refuse(request, Proto.LockRefusal.Limit, TooManyInFlightMessage); break;
-            case LockSubmitResult.TableFull: client.Refuse(request, Proto.LockRefusal.Limit, $"the cluster has reached its limit of {LockNode.LocksMax} locks; release some locks"); break;
-            case LockSubmitResult.QueueFull: client.Refuse(request, Proto.LockRefusal.Limit, $"one of the requested locks has reached its limit of {LockNode.EntriesPerLockMax} holders and waiters"); break;
-            case LockSubmitResult.TooManyWaiters: client.Refuse(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitersMax} lock requests are waiting; a client that holds a lock cannot request another until fewer are waiting"); break;
+            case LockSubmitResult.TooManyInFlight: client.RejectRequest(request, Proto.LockRefusal.Limit, TooManyInFlightMessage); break;
+            case LockSubmitResult.TableFull: client.RejectRequest(request, Proto.LockRefusal.Limit, $"the cluster has reached its limit of {LockNode.LockEntriesMax} locks; release some locks"); break;
+            case LockSubmitResult.QueueFull: client.RejectRequest(request, Proto.LockRefusal.Limit, $"one of the requested locks has reached its limit of {LockNode.EntriesPerLockMax} holders and waiters"); break;
+            case LockSubmitResult.TooManyWaiters: client.RejectRequest(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitersMax} lock requests are waiting; a client that holds a lock cannot request another until fewer are waiting"); break;
             case LockSubmitResult.TooLarge:
-                client.Refuse(request, Proto.LockRefusal.Limit,
+                client.RejectRequest(request, Proto.LockRefusal.Limit,
                     "the names do not fit into one ring message; request fewer at once, or raise ring.message_max");
                 break;
-            case LockSubmitResult.NotHeld: client.Refuse(request, Proto.LockRefusal.Invalid, $"this client does not hold lock {request}; only a granted lock can be converted to another mode"); break;
-            case LockSubmitResult.Converting: client.Refuse(request, Proto.LockRefusal.Invalid, $"lock {request} already has a pending conversion, which stays queued"); break;
-            case LockSubmitResult.NumberInUse: client.Refuse(request, Proto.LockRefusal.Invalid, "this client already uses one of these request numbers for another lock; none of the locks was requested"); break;
+            case LockSubmitResult.NotHeld: client.RejectRequest(request, Proto.LockRefusal.Invalid, $"this client does not hold lock {request}; only a granted lock can be converted to another mode"); break;
+            case LockSubmitResult.Converting: client.RejectRequest(request, Proto.LockRefusal.Invalid, $"lock {request} already has a pending conversion, which stays queued"); break;
+            case LockSubmitResult.NumberInUse: client.RejectRequest(request, Proto.LockRefusal.Invalid, "this client already uses one of these request numbers for another lock; none of the locks was requested"); break;
             default: break;   // accepted: the result follows when the operation is delivered
         }
     }

@@ -43,8 +43,8 @@ public static class LockRequests
     private static string? Validate(ulong number, Proto.LockMode mode)
     {
         if (number == 0) return "a lock request needs a unique request number, starting at 1";
-        return ProtoLocks.FromProto(mode) is null ? $"unknown lock mode {(int)mode}" : null;
+        return LockProtoConverter.FromProto(mode) is null ? $"unknown lock mode {(int)mode}" : null;
     }
 
-    private static LockMode ToLockMode(Proto.LockMode mode) => ProtoLocks.FromProto(mode)!.Value;   // already validated
+    private static LockMode ToLockMode(Proto.LockMode mode) => LockProtoConverter.FromProto(mode)!.Value;   // already validated
 }

@@ -10,22 +10,22 @@ public static class ConfigurationLimits
     public const int HealthCommandsMax = 16;
 
     /// <summary>The maximum length of a network interface's name on Linux.</summary>
-    public const int InterfaceNameMax = 15;
+    public const int InterfaceNameLengthMax = 15;
 
     /// <summary>The maximum number of fencing levels of a node, and of fence devices in one level.</summary>
     public const int FenceDevicesMax = 8;
 
     /// <summary>The minimum of <c>timing.token</c>, in milliseconds.</summary>
-    public const int TokenMinMs = 50;
+    public const int TokenTimeoutMinMs = 50;
 
     /// <summary>The maximum of <c>timing.token</c>, in milliseconds.</summary>
-    public const int TokenMaxMs = 60_000;
+    public const int TokenTimeoutMaxMs = 60_000;
 
     /// <summary>The default of a fence device's <c>off_within</c>.</summary>
-    public static readonly TimeSpan OffWithinDefault = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan PowerOffTimeoutDefault = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum of a fence device's <c>off_within</c>.</summary>
-    public static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan PowerOffTimeoutMax = TimeSpan.FromMinutes(10);
 
     /// <summary>The default of <c>fencing.delay</c>.</summary>
     public static readonly TimeSpan FencingDelayDefault = TimeSpan.FromSeconds(12);

@@ -40,14 +40,14 @@ public static class FenceAgents
     public static IEnumerable<string> PowerAgentNames => PowerAgents;
 
     /// <summary>Returns the canonical spelling of a parameter name. Agents treat dashes and underscores as equal.</summary>
-    public static string Normalize(string parameter) => parameter.Replace('-', '_');
+    public static string NormalizeParameterName(string parameter) => parameter.Replace('-', '_');
 
     /// <summary>Returns true if an agent treats the two names as the same parameter.</summary>
-    public static bool IsSameParameter(string one, string other) => Normalize(one) == Normalize(other);
+    public static bool IsSameParameter(string one, string other) => NormalizeParameterName(one) == NormalizeParameterName(other);
 
     /// <summary>Returns true if the parameter's value is a secret and must never be displayed.</summary>
-    public static bool IsSecret(string parameter) =>
-        SecretParameters.Any(word => Normalize(parameter).EndsWith(word, StringComparison.OrdinalIgnoreCase));
+    public static bool IsSecretParameter(string parameter) =>
+        SecretParameters.Any(word => NormalizeParameterName(parameter).EndsWith(word, StringComparison.OrdinalIgnoreCase));
 
     private static readonly string[] SecretParameters =
     [
@@ -56,7 +56,7 @@ public static class FenceAgents
     ];
 
     /// <summary>The parameter in which most agents take their secret.</summary>
-    public const string Password = "password";
+    public const string PasswordParameter = "password";
 
     /// <summary>Returns the agent parameter that receives the content of <c>secret_file</c>.</summary>
     public static string GetMainSecretParameter(string agent) => Path.GetFileName(agent) switch
@@ -64,11 +64,11 @@ public static class FenceAgents
         "fence_aws" or "fence_aliyun" => "secret_key",
         "fence_ecloud" or "fence_ibm_vpc" => "apikey",
         "fence_ibm_powervs" => "token",
-        _ => Password,
+        _ => PasswordParameter,
     };
 
     /// <summary>Describes the case in which a parameter makes an agent report "off" for a node that may still be running. Returns null for a harmless parameter.</summary>
-    public static string? DescribeFalseOffRisk(string parameter) => Normalize(parameter) switch
+    public static string? DescribeFalseOffRisk(string parameter) => NormalizeParameterName(parameter) switch
     {
         "missing_as_off" => "when the plug is mistyped or missing",
         "network_fencing" => "as soon as the network is blocked, while the node still runs and writes to its disks",

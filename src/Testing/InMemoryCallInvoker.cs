@@ -24,7 +24,7 @@ internal sealed class InMemoryCallInvoker : CallInvoker
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
         var call = new InMemoryCall<TRequest, TResponse>(options, _nodeStopped());
-        var handler = Find<UnaryServerMethod<TRequest, TResponse>>(method);
+        var handler = FindHandler<UnaryServerMethod<TRequest, TResponse>>(method);
         var response = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
         call.Run(async context => response.TrySetResult(await handler(request, context).ConfigureAwait(false)), failure => response.TrySetException(failure));
         return new AsyncUnaryCall<TResponse>(response.Task, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
@@ -34,8 +34,8 @@ internal sealed class InMemoryCallInvoker : CallInvoker
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
         var call = new InMemoryCall<TRequest, TResponse>(options, _nodeStopped());
-        var handler = Find<ServerStreamingServerMethod<TRequest, TResponse>>(method);
-        call.Run(context => handler(request, call, context), call.Fail);
+        var handler = FindHandler<ServerStreamingServerMethod<TRequest, TResponse>>(method);
+        call.Run(context => handler(request, call, context), call.EndWithError);
         return new AsyncServerStreamingCall<TResponse>(call, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
     }
 
@@ -45,13 +45,13 @@ internal sealed class InMemoryCallInvoker : CallInvoker
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
         var call = new InMemoryCall<TRequest, TResponse>(options, _nodeStopped());
-        var handler = Find<DuplexHandler<TRequest>>(method);
+        var handler = FindHandler<DuplexHandler<TRequest>>(method);
         // The SDK reads group session responses as bytes, whereas a generated client reads objects.
-        call.Run(context => handler(call.Requests, response => call.WriteAsync(response as TResponse ?? (TResponse)(object)response.ToByteArray()), context), call.Fail);
+        call.Run(context => handler(call.Requests, response => call.WriteAsync(response as TResponse ?? (TResponse)(object)response.ToByteArray()), context), call.EndWithError);
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(call.Requests, call, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
     }
 
-    private T Find<T>(IMethod method)
+    private T FindHandler<T>(IMethod method)
         where T : Delegate =>
         _handlers.TryGetValue(method.FullName, out var handler) ? (T)handler : throw new RpcException(new Status(StatusCode.Unimplemented, $"{method.FullName} is not served in memory."));
 
@@ -88,20 +88,20 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
     where TRequest : class
     where TResponse : class
 {
-    private static readonly Status Down = new(StatusCode.Unavailable, "the node is not running");
+    private static readonly Status NodeDownStatus = new(StatusCode.Unavailable, "the node is not running");
 
-    private readonly CancellationTokenSource _ends;
+    private readonly CancellationTokenSource _callCancellation;
     private readonly CancellationToken _nodeStopped;
     private readonly Channel<TResponse> _replies = Channel.CreateUnbounded<TResponse>();
-    private readonly CancellationToken _caller;
+    private readonly CancellationToken _callerCancellation;
     private TResponse? _current;
 
     public InMemoryCall(CallOptions options, CancellationToken nodeStopped)
     {
-        _caller = options.CancellationToken;
+        _callerCancellation = options.CancellationToken;
         _nodeStopped = nodeStopped;
-        _ends = CancellationTokenSource.CreateLinkedTokenSource(_caller, _nodeStopped);
-        Requests = new RequestStream(_ends.Token);
+        _callCancellation = CancellationTokenSource.CreateLinkedTokenSource(_callerCancellation, _nodeStopped);
+        Requests = new RequestStream(_callCancellation.Token);
     }
 
     public Task<Metadata> Headers { get; } = Task.FromResult(Metadata.Empty);
@@ -117,8 +117,8 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
     {
         try
         {
-            if (_nodeStopped.IsCancellationRequested) throw new RpcException(Down);
-            await serve(new Context(_ends.Token)).ConfigureAwait(false);
+            if (_nodeStopped.IsCancellationRequested) throw new RpcException(NodeDownStatus);
+            await serve(new InMemoryServerCallContext(_callCancellation.Token)).ConfigureAwait(false);
             _replies.Writer.TryComplete();
         }
         catch (Exception failure)
@@ -127,10 +127,10 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
         }
     });
 
-    public void Fail(RpcException failure)
+    public void EndWithError(RpcException failure)
     {
         _replies.Writer.TryComplete(failure);
-        Requests.Fail(failure);
+        Requests.EndWithError(failure);
     }
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
@@ -150,13 +150,13 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
     /// <summary>Cancels the call if it is still running.</summary>
     public void Dispose()
     {
-        Fail(new RpcException(new Status(StatusCode.Cancelled, "The call was cancelled.")));
-        if (!_ends.IsCancellationRequested) _ends.Cancel();
+        EndWithError(new RpcException(new Status(StatusCode.Cancelled, "The call was cancelled.")));
+        if (!_callCancellation.IsCancellationRequested) _callCancellation.Cancel();
     }
 
     private Status ToStatus(Exception failure)
     {
-        if (_nodeStopped.IsCancellationRequested) return Down;
+        if (_nodeStopped.IsCancellationRequested) return NodeDownStatus;
         return failure is OperationCanceledException ? new Status(StatusCode.Cancelled, "The call was cancelled.") : new Status(StatusCode.Unknown, failure.ToString());
     }
 
@@ -182,7 +182,7 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
             return Task.CompletedTask;
         }
 
-        public void Fail(RpcException failure)
+        public void EndWithError(RpcException failure)
         {
             _failure ??= failure;
             _requests.Writer.TryComplete();
@@ -195,7 +195,7 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
         }
     }
 
-    private sealed class Context(CancellationToken ends) : ServerCallContext
+    private sealed class InMemoryServerCallContext(CancellationToken ends) : ServerCallContext
     {
         protected override string MethodCore => "";
 

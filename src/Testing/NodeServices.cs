@@ -5,12 +5,12 @@ using Membership.V1;
 namespace Membership.Testing;
 
 /// <summary>The in-memory group service of one test node, equivalent to the daemon's.</summary>
-internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
+internal sealed class InMemoryGroupService(TestNode node) : GroupService.GroupServiceBase
 {
     public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
     {
         // An in-memory write completes synchronously, so it need not be awaited.
-        var session = new TestSession(node, groupEvent => _ = responseStream.WriteAsync(new GroupResponse { Events = { groupEvent } }));
+        var session = new TestNodeGroupSession(node, groupEvent => _ = responseStream.WriteAsync(new GroupResponse { Events = { groupEvent } }));
         try
         {
             while (await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
@@ -18,13 +18,13 @@ internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
                 lock (node.World.Gate)
                 {
                     if (!node.IsUp) throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
-                    session.Handle(requestStream.Current);
+                    session.HandleRequest(requestStream.Current);
                 }
             }
         }
         finally
         {
-            lock (node.World.Gate) node.Close(session);
+            lock (node.World.Gate) node.CloseGroupSession(session);
         }
     }
 
@@ -32,21 +32,21 @@ internal sealed class NodeGroups(TestNode node) : GroupService.GroupServiceBase
     {
         lock (node.World.Gate)
         {
-            var groups = node.Core.Groups;
-            var names = groups.Groups.Where(name => string.CompareOrdinal(name, request.After) > 0);
-            return Task.FromResult(new ListGroupsResponse { Groups = { names.Select(name => Describe(name, groups.MembersOf(name))) } });
+            var groups = node.ProtocolStack.Groups;
+            var names = groups.GroupNames.Where(name => string.CompareOrdinal(name, request.After) > 0);
+            return Task.FromResult(new ListGroupsResponse { Groups = { names.Select(name => ToProtoGroup(name, groups.MembersOf(name))) } });
         }
     }
 
-    private static Group Describe(string name, IReadOnlyList<Cpg.GroupMember> members) =>
-        new() { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(ProtoGroups.ToProtoMember) } };
+    private static Group ToProtoGroup(string name, IReadOnlyList<Cpg.GroupMember> members) =>
+        new() { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(GroupProtoConverter.ToProtoMember) } };
 }
 
 /// <summary>The in-memory quorum service of one test node, equivalent to the daemon's.</summary>
-internal sealed class NodeQuorum(TestNode node) : QuorumService.QuorumServiceBase
+internal sealed class InMemoryQuorumService(TestNode node) : QuorumService.QuorumServiceBase
 {
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context) =>
-        Task.FromResult(new GetQuorumResponse { Quorum = node.CurrentQuorum() });
+        Task.FromResult(new GetQuorumResponse { Quorum = node.GetCurrentQuorum() });
 
     public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
     {
@@ -58,25 +58,25 @@ internal sealed class NodeQuorum(TestNode node) : QuorumService.QuorumServiceBas
 }
 
 /// <summary>The in-memory status and view service of one test node, equivalent to the daemon's. The raw ring is not supported.</summary>
-internal sealed class NodeMembership(TestNode node) : MembershipService.MembershipServiceBase
+internal sealed class InMemoryMembershipService(TestNode node) : MembershipService.MembershipServiceBase
 {
     public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context)
     {
         lock (node.World.Gate)
         {
-            var quorum = node.Core.Quorum;
+            var quorum = node.ProtocolStack.Quorum;
             return Task.FromResult(new GetStatusResponse
             {
                 Cluster = "test",
                 Node = node.Id.Value,
-                NodeName = ProtoConverter.Name(node.Id),
+                NodeName = ProtoConverter.FormatNodeName(node.Id),
                 View = node.Views.Last?.Clone(),
                 Quorate = quorum.IsQuorate,
                 Votes = quorum.Votes,
                 VotesNeeded = quorum.Needed,
                 VotesExpected = quorum.Expected,
-                QuorumReason = ProtoConverter.Reason(quorum),
-                RingState = node.Core.State.ToString().ToLowerInvariant(),
+                QuorumReason = ProtoConverter.FormatQuorumReason(quorum),
+                RingState = node.ProtocolStack.RingState.ToString().ToLowerInvariant(),
                 Profile = "lan",
                 Boot = node.IncarnationText,
                 TNs = node.World.Now.Nanoseconds,

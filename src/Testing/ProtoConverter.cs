@@ -9,17 +9,17 @@ namespace Membership.Testing;
 /// <summary>Converts a node's views and quorum state to the API's protobuf messages.</summary>
 internal static class ProtoConverter
 {
-    public static string Name(NodeId node) => $"n{node.Value}";
+    public static string FormatNodeName(NodeId node) => $"n{node.Value}";
 
-    public static Proto.View View(View view, ulong revision, Instant now) => new()
+    public static Proto.View ToProtoView(View view, ulong revision, Instant now) => new()
     {
         Id = view.Id.ToString(),
-        Transitional = view.Transitional,
+        Transitional = view.IsTransitional,
         Number = view.Number,
-        Members = { view.Members.Select(ViewMember) },
+        Members = { view.Members.Select(ToProtoViewMember) },
         Previous = view.Previous?.ToString() ?? "",
-        Joined = { view.Joined.Select(ViewMember) },
-        Left = { view.Left.Select(ViewMember) },
+        Joined = { view.Joined.Select(ToProtoViewMember) },
+        Left = { view.Left.Select(ToProtoViewMember) },
         TNs = now.Nanoseconds,
         Revision = revision,
     };
@@ -29,16 +29,16 @@ internal static class ProtoConverter
     /// <param name="view">The state's view as this node installed it, or null before the first view.</param>
     /// <param name="revision">The state's sequence number since the node started, beginning at 1.</param>
     /// <param name="now">The time at which the state was reached.</param>
-    public static Proto.Quorum Quorum(QuorumState state, Proto.View? view, ulong revision, Instant now) => new()
+    public static Proto.Quorum ToProtoQuorum(QuorumState state, Proto.View? view, ulong revision, Instant now) => new()
     {
         Quorate = state.IsQuorate,
         Votes = state.Votes,
         VotesNeeded = state.Needed,
         VotesExpected = state.Expected,
-        Reason = Reason(state),
+        Reason = FormatQuorumReason(state),
         Mode = "majority",
         View = view,
-        Members = { state.Members.Select(member => new Proto.QuorumMember { Node = member.Node.Value, Name = Name(member.Node), Votes = member.Votes, Present = member.IsPresent }) },
+        Members = { state.Members.Select(member => new Proto.QuorumMember { Node = member.Node.Value, Name = FormatNodeName(member.Node), Votes = member.Votes, Present = member.IsPresent }) },
         Epoch = state.Epoch,
         Synchronizing = state.IsSynchronizing,
         Revision = revision,
@@ -56,8 +56,8 @@ internal static class ProtoConverter
     }
 
     /// <summary>Formats the reason for a quorum state with node names instead of ids.</summary>
-    public static string Reason(QuorumState state) => state.Explanation.Format(Name);
+    public static string FormatQuorumReason(QuorumState state) => state.Explanation.Format(FormatNodeName);
 
-    private static Proto.ViewMember ViewMember(ViewMember member) =>
-        new() { Node = member.Node.Value, Name = Name(member.Node), Boot = member.Incarnation.ToString("x16", CultureInfo.InvariantCulture) };
+    private static Proto.ViewMember ToProtoViewMember(ViewMember member) =>
+        new() { Node = member.Node.Value, Name = FormatNodeName(member.Node), Boot = member.Incarnation.ToString("x16", CultureInfo.InvariantCulture) };
 }

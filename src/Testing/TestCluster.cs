@@ -21,7 +21,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>The maximum virtual time for which <see cref="SettleAsync"/> waits.</summary>
     public static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(30);
 
-    private readonly VirtualWorld _world = new();
+    private readonly TestClusterEnvironment _world = new();
     private readonly List<MembershipClient> _clients = [];
     private readonly Dictionary<int, MembershipClient> _sharedClients = [];
     private readonly int _seed;
@@ -98,7 +98,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Returns whether a node has quorum. False while the node is not running.</summary>
     public bool IsQuorate(int node)
     {
-        lock (_world.Gate) return GetNode(node) is { IsUp: true } running && running.Core.Quorum.IsQuorate;
+        lock (_world.Gate) return GetNode(node) is { IsUp: true } running && running.ProtocolStack.Quorum.IsQuorate;
     }
 
     /// <summary>Partitions the network so that nodes can communicate only within their own list. Unlisted nodes are isolated. Replaces all earlier network faults.</summary>
@@ -106,12 +106,12 @@ public sealed class TestCluster : IAsyncDisposable
     {
         lock (_world.Gate)
         {
-            _world.Heal();
+            _world.UnblockAllRoutes();
             foreach (int from in Nodes)
             {
                 foreach (int to in Nodes)
                 {
-                    if (from != to && !sides.Any(side => side.Contains(from) && side.Contains(to))) _world.Block(from - 1, to - 1);
+                    if (from != to && !sides.Any(side => side.Contains(from) && side.Contains(to))) _world.BlockRoute(from - 1, to - 1);
                 }
             }
         }
@@ -120,13 +120,13 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Drops all packets from one node to another. The opposite direction is not affected.</summary>
     public void CutOneWay(int from, int to)
     {
-        lock (_world.Gate) _world.Block(GetNode(from).Id.Value - 1, GetNode(to).Id.Value - 1);
+        lock (_world.Gate) _world.BlockRoute(GetNode(from).Id.Value - 1, GetNode(to).Id.Value - 1);
     }
 
     /// <summary>Removes all partitions and one-way faults, so that all nodes can communicate again.</summary>
     public void Heal()
     {
-        lock (_world.Gate) _world.Heal();
+        lock (_world.Gate) _world.UnblockAllRoutes();
     }
 
     /// <summary>Crashes a node. Its clients lose their connections, and the other nodes detect the crash. Virtual time does not advance.</summary>
@@ -151,14 +151,14 @@ public sealed class TestCluster : IAsyncDisposable
     public Task AdvanceAsync(TimeSpan by)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
-        return AdvanceTimeAsync(() => _world.Run(by));
+        return AdvanceTimeAsync(() => _world.RunFor(by));
     }
 
     /// <summary>Advances virtual time until a condition is true.</summary>
     /// <exception cref="TimeoutException">The condition is still false after the given virtual time.</exception>
     public Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within) => AdvanceTimeAsync(() =>
     {
-        if (!_world.RunUntil(condition, within)) throw new TimeoutException($"The condition does not hold after {within} of virtual time. {Describe()}");
+        if (!_world.RunUntil(condition, within)) throw new TimeoutException($"The condition does not hold after {within} of virtual time. {DescribeNodeStates()}");
     });
 
     /// <summary>Advances virtual time until every running node is in a view with exactly the nodes that it can reach, and quorum is decided.</summary>
@@ -181,12 +181,12 @@ public sealed class TestCluster : IAsyncDisposable
     internal InMemoryCallInvoker CreateCallInvoker(int node)
     {
         var target = GetNode(node);
-        return new InMemoryCallInvoker(() => target.IsUp ? target.Stopped : new CancellationToken(true), binder =>
+        return new InMemoryCallInvoker(() => target.IsUp ? target.StoppedToken : new CancellationToken(true), binder =>
         {
-            V1.GroupService.BindService(binder, new NodeGroups(target));
-            V1.QuorumService.BindService(binder, new NodeQuorum(target));
-            V1.MembershipService.BindService(binder, new NodeMembership(target));
-            V1.LockService.BindService(binder, new NodeLocks(target));
+            V1.GroupService.BindService(binder, new InMemoryGroupService(target));
+            V1.QuorumService.BindService(binder, new InMemoryQuorumService(target));
+            V1.MembershipService.BindService(binder, new InMemoryMembershipService(target));
+            V1.LockService.BindService(binder, new InMemoryLockService(target));
         });
     }
 
@@ -198,8 +198,8 @@ public sealed class TestCluster : IAsyncDisposable
             lock (_world.Gate)
             {
                 advance();
-                lossNotifications.AddRange(_world.PendingLossNotifications);
-                _world.PendingLossNotifications.Clear();
+                lossNotifications.AddRange(_world.PendingLockLossNotifications);
+                _world.PendingLockLossNotifications.Clear();
             }
         }).ConfigureAwait(false);
         await Task.WhenAll(lossNotifications).ConfigureAwait(false);
@@ -211,7 +211,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         int from = node.Id.Value - 1;
         int to = other - 1;
-        return from == to || (_world.Nodes[to].IsUp && !_world.IsBlocked(from, to) && !_world.IsBlocked(to, from));
+        return from == to || (_world.Nodes[to].IsUp && !_world.IsRouteBlocked(from, to) && !_world.IsRouteBlocked(to, from));
     }
 
     private TestNode GetNode(int node) =>
@@ -219,5 +219,5 @@ public sealed class TestCluster : IAsyncDisposable
 
     private TestNode GetRunningNode(int node) => GetNode(node) is { IsUp: true } running ? running : throw new InvalidOperationException($"node {node} is not running");
 
-    private string Describe() => string.Join("; ", _world.Nodes.Select(node => $"node {node.Id}: {(node.IsUp ? $"{node.Core.State}, view of {string.Join(',', node.Members)}" : "not running")}"));
+    private string DescribeNodeStates() => string.Join("; ", _world.Nodes.Select(node => $"node {node.Id}: {(node.IsUp ? $"{node.ProtocolStack.RingState}, view of {string.Join(',', node.Members)}" : "not running")}"));
 }

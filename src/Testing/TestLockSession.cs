@@ -12,7 +12,7 @@ namespace Membership.Testing;
 internal sealed class TestLockSession(TestNode node)
 {
     /// <summary>The maximum virtual time to wait for a free lock to be granted.</summary>
-    private static readonly TimeSpan GrantLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan GrantTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The virtual time to advance after a request other than an acquire, enough for it to reach all nodes of a healthy ring.</summary>
     private static readonly TimeSpan PropagationDelay = TimeSpan.FromMilliseconds(20);
@@ -24,45 +24,45 @@ internal sealed class TestLockSession(TestNode node)
     public uint Number { get; set; }
 
     /// <summary>Completes when the client has learned that its locks are lost, or has disconnected.</summary>
-    public TaskCompletionSource ClientNotified { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    public TaskCompletionSource ClientNotifiedOfLockLoss { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ChannelReader<HoldResponse> Responses => _responses.Responses;
 
     /// <inheritdoc cref="LockClientSession.EndReason"/>
     public string? EndReason => _responses.EndReason;
 
-    public void Notify(in LockEvent lockEvent)
+    public void SendLockEvent(in LockEvent lockEvent)
     {
         if (lockEvent.Kind != LockEventKind.Wanted) _completedRequests.Add(lockEvent.Request);
-        if (lockEvent.Kind == LockEventKind.Lost) node.World.PendingLossNotifications.Add(ClientNotified.Task);
+        if (lockEvent.Kind == LockEventKind.Lost) node.World.PendingLockLossNotifications.Add(ClientNotifiedOfLockLoss.Task);
         _responses.Send(lockEvent);
     }
 
-    public void Handle(HoldRequest request)
+    public void HandleRequest(HoldRequest request)
     {
         if (LockRequests.Validate(request) is { } error)
         {
-            _responses.Refuse(LockRequests.RequestNumberOf(request), LockRefusal.Invalid, error);
+            _responses.RejectRequest(LockRequests.RequestNumberOf(request), LockRefusal.Invalid, error);
             return;
         }
 
         if (request.Ask is { } ask)
         {
-            var hasLease = node.Core.ExtendLocks(node.World.Now, Number, node) > node.World.Now;
+            var hasLease = node.ProtocolStack.ExtendLocks(node.World.Now, Number, node) > node.World.Now;
             _responses.Send(new HoldResponse { Time = new LockTime { Sent = ask.Sent, RunMs = hasLease ? (uint)int.MaxValue : 0 } });
             return;
         }
 
-        LockRequestHandler.HandleRequest(node.Core, node.World.Now, node, Number, _responses, request);
+        LockRequestHandler.HandleRequest(node.ProtocolStack, node.World.Now, node, Number, _responses, request);
         LockAcquire[] requested = request.AcquireAll is { } all ? [.. all.Locks] : request.Acquire is { } one ? [one] : [];
-        if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantLimit);
-        else node.World.Run(PropagationDelay);
+        if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantTimeout);
+        else node.World.RunFor(PropagationDelay);
     }
 
     /// <summary>Returns whether a request has a response or is waiting for a live holder, so that time need not advance further.</summary>
     private bool IsDecided(LockAcquire requested) =>
-        _completedRequests.Contains(requested.Request) || !node.IsUp || !node.Core.Quorum.IsQuorate
-        || (node.Core.Locks.Find(requested.Name) is { } state && state.Entries.Any(IsOwn) && state.Entries.Any(line => line is { Held: not null, IsLost: false } && !IsOwn(line)));
+        _completedRequests.Contains(requested.Request) || !node.IsUp || !node.ProtocolStack.Quorum.IsQuorate
+        || (node.ProtocolStack.Locks.Find(requested.Name) is { } state && state.Entries.Any(IsOwnLockEntry) && state.Entries.Any(line => line is { Held: not null, IsLost: false } && !IsOwnLockEntry(line)));
 
-    private bool IsOwn(LockEntryState line) => line.Session.Node == node.Id && line.Session.Number == Number;
+    private bool IsOwnLockEntry(LockEntryState line) => line.Session.Node == node.Id && line.Session.Number == Number;
 }

@@ -10,31 +10,31 @@ using Proto = Membership.V1;
 namespace Membership.Testing;
 
 /// <summary>One test node: the real protocol stack, its simulated disk and its client sessions. Accessed under the world's lock.</summary>
-internal sealed class TestNode(VirtualWorld world, NodeTable table, int position, int seed) : INodeEffects, INodeObserver, ITimedNode, IDisposable
+internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, int position, int seed) : INodeEffects, INodeObserver, ITimedNode, IDisposable
 {
     /// <summary>The number of ring sequence numbers reserved in advance, as in the daemon.</summary>
-    private const ulong ReservationBlock = 1024;
+    private const ulong RingSequenceBlockSize = 1024;
 
-    private readonly SortedDictionary<uint, TestSession> _sessions = [];
-    private readonly SortedDictionary<uint, TestLockSession> _locks = [];
+    private readonly SortedDictionary<uint, TestNodeGroupSession> _groupSessions = [];
+    private readonly SortedDictionary<uint, TestLockSession> _lockSessions = [];
     private readonly Dictionary<ulong, PendingReceipt> _receipts = [];
     private MembershipNode? _core;
-    private QuorumRecord? _disk;
-    private TableRecord? _tables;
-    private Proto.View? _lastRegular;
-    private ulong _reserved;
+    private QuorumRecord? _persistedQuorumRecord;
+    private PersistedTableState? _persistedTables;
+    private Proto.View? _lastRegularView;
+    private ulong _reservedRingSequence;
     private ulong _incarnation;
-    private uint _lastSession;
+    private uint _lastSessionNumber;
     private CancellationTokenSource _lifetime = new();
 
     public NodeId Id => table[position];
 
-    public VirtualWorld World => world;
+    public TestClusterEnvironment World => world;
 
     public bool IsUp => _core is not null;
 
     /// <summary>Canceled when this incarnation of the node stops.</summary>
-    public CancellationToken Stopped => _lifetime.Token;
+    public CancellationToken StoppedToken => _lifetime.Token;
 
     public string IncarnationText => _incarnation.ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
 
@@ -44,42 +44,42 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     public Instant NextDeadline => _core?.NextDeadline ?? Instant.Never;
 
-    public MembershipNode Core => _core ?? throw new InvalidOperationException($"node {Id} is not running");
+    public MembershipNode ProtocolStack => _core ?? throw new InvalidOperationException($"node {Id} is not running");
 
     public IReadOnlyList<int> Members => _core?.View is { } view ? [.. view.Members.Select(member => (int)member.Node.Value)] : [];
 
     /// <summary>Returns whether this node is in a view with exactly the given nodes, with quorum decided and the group lists exchanged.</summary>
     public bool IsSettledWith(IReadOnlyCollection<int> nodes) =>
-        Members.SequenceEqual(nodes) && !Core.Quorum.IsSynchronizing && Core.Quorum.View?.Id == Core.View?.Id && !Core.Groups.IsSynchronising;
+        Members.SequenceEqual(nodes) && !ProtocolStack.Quorum.IsSynchronizing && ProtocolStack.Quorum.View?.Id == ProtocolStack.View?.Id && !ProtocolStack.Groups.IsExchangingJoinLists;
 
     public void Start()
     {
         if (IsUp) throw new InvalidOperationException($"node {Id} is already running");
         _lifetime = new CancellationTokenSource();
         _incarnation++;
-        (Views, QuorumStates, _lastRegular) = (new RevisionLog<Proto.View>(), new RevisionLog<Proto.Quorum>(), null);
+        (Views, QuorumStates, _lastRegularView) = (new RevisionLog<Proto.View>(), new RevisionLog<Proto.Quorum>(), null);
         var links = new LinkOptions
         {
             ClusterName = "test",
             Nodes = table,
             Self = Id,
-            LinkDown = TimeSpan.FromMilliseconds(600),   // The value of the lan profile.
+            LinkDownTimeout = TimeSpan.FromMilliseconds(600),   // The value of the lan profile.
             Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])],
         };
-        var totem = new TotemOptions { Nodes = table, Self = Id, LinkDown = links.LinkDown };
-        var quorum = new QuorumOptions { Self = Id, Voters = [.. table.Nodes(table.All).Select(node => new Voter(node, 1))] };
-        var from = _reserved;
-        _reserved += 2 * ReservationBlock;
+        var totem = new TotemOptions { Nodes = table, Self = Id, LinkDownTimeout = links.LinkDownTimeout };
+        var quorum = new QuorumOptions { Self = Id, Voters = [.. table.ToNodeIds(table.All).Select(node => new Voter(node, 1))] };
+        var from = _reservedRingSequence;
+        _reservedRingSequence += 2 * RingSequenceBlockSize;
         var boot = new IncarnationId((ulong)seed, ((ulong)Id.Value << 32) | _incarnation);
         _core = new MembershipNode(
-            new NodeStartOptions(links, totem, quorum, _disk, new CpgOptions { Self = Id }, boot, from, _reserved, seed + position + (int)_incarnation) { Tables = _tables }, new AesGcmSuite());
-        _incarnation = boot.Short;
-        GroupPosition = 0;
+            new NodeStartOptions(links, totem, quorum, _persistedQuorumRecord, new CpgOptions { Self = Id }, boot, from, _reservedRingSequence, seed + position + (int)_incarnation) { PersistedTables = _persistedTables }, new AesGcmSuite());
+        _incarnation = boot.ShortId;
+        GroupEventPosition = 0;
         _core.Start(world.Now, this);
     }
 
     /// <summary>Returns the current quorum state with up-to-date lease times.</summary>
-    public Proto.Quorum CurrentQuorum()
+    public Proto.Quorum GetCurrentQuorum()
     {
         lock (world.Gate)
         {
@@ -95,14 +95,14 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
         Shutdown("stopped");
         foreach (var other in world.Nodes)
         {
-            if (other.IsUp && !world.IsBlocked(position, other.Position)) other.Core.OnHint(world.Now, Id, LinkHint.TripwireClosed, other);
+            if (other.IsUp && !world.IsRouteBlocked(position, other.Position)) other.ProtocolStack.OnHint(world.Now, Id, CrashHint.TripwireClosed, other);
         }
     }
 
     /// <summary>Leaves the cluster gracefully, then stops.</summary>
     public void Leave()
     {
-        Core.Leave(world.Now, this);
+        ProtocolStack.Leave(world.Now, this);
         world.RunUntil(() => !IsUp, TimeSpan.FromSeconds(20));
         if (IsUp) Shutdown("left");
     }
@@ -116,33 +116,33 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     public void OnTick()
     {
-        foreach (var session in _locks.Keys) _core?.ExtendLocks(world.Now, session, this);
+        foreach (var session in _lockSessions.Keys) _core?.ExtendLocks(world.Now, session, this);
         _core?.OnTick(world.Now, this);
     }
 
-    public void Open(TestSession session) => _sessions.Add(session.Number = ++_lastSession, session);
+    public void OpenGroupSession(TestNodeGroupSession session) => _groupSessions.Add(session.Number = ++_lastSessionNumber, session);
 
-    public void Close(TestSession session)
+    public void CloseGroupSession(TestNodeGroupSession session)
     {
-        if (!_sessions.Remove(session.Number) || _core is not { } core) return;
+        if (!_groupSessions.Remove(session.Number) || _core is not { } core) return;
         core.EndSession(world.Now, session.Number, this);
-        world.Run(TimeSpan.FromMilliseconds(5));   // Long enough for the change to reach all nodes of a healthy ring.
+        world.RunFor(TimeSpan.FromMilliseconds(5));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
-    public void Open(TestLockSession locks)
+    public void OpenLockSession(TestLockSession locks)
     {
-        if (_core is { } core) _locks.Add(locks.Number = core.OpenLocks(world.Now, this), locks);
+        if (_core is { } core) _lockSessions.Add(locks.Number = core.OpenLocks(world.Now, this), locks);
     }
 
-    public void Close(TestLockSession locks)
+    public void CloseLockSession(TestLockSession locks)
     {
-        if (!_locks.Remove(locks.Number) || _core is not { } core) return;
+        if (!_lockSessions.Remove(locks.Number) || _core is not { } core) return;
         core.CloseLocks(world.Now, locks.Number, this);
-        world.Run(TimeSpan.FromMilliseconds(20));   // Long enough for the change to reach all nodes of a healthy ring.
+        world.RunFor(TimeSpan.FromMilliseconds(20));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
     /// <summary>The position in this incarnation's event stream, which all groups share.</summary>
-    public ulong GroupPosition { get; private set; }
+    public ulong GroupEventPosition { get; private set; }
 
     public void ExpectReceipt(ulong counter, PendingReceipt receipt) => _receipts.Add(counter, receipt);
 
@@ -159,17 +159,17 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
     {
         _core?.Dispose();
         _core = null;
-        _sessions.Clear();
-        _locks.Clear();
-        foreach (var receipt in _receipts.Values) receipt.Fail($"node {Id} has {why}");
+        _groupSessions.Clear();
+        _lockSessions.Clear();
+        foreach (var receipt in _receipts.Values) receipt.MarkFailed($"node {Id} has {why}");
         _receipts.Clear();
         _lifetime.Cancel();
     }
 
     /// <summary>Simulates a disk write that takes no time. The completion is delivered only to the incarnation that started the write.</summary>
-    private void WhenWritten(Action<MembershipNode> onWritten)
+    private void ScheduleDiskWriteCompletion(Action<MembershipNode> onWritten)
     {
-        var core = Core;
+        var core = ProtocolStack;
         world.Schedule(TimeSpan.Zero, () =>
         {
             if (_core == core) onWritten(core);
@@ -189,74 +189,74 @@ internal sealed class TestNode(VirtualWorld world, NodeTable table, int position
 
     void INodeObserver.InstallView(View view)
     {
-        Views.Add(revision => ProtoConverter.View(view, revision, world.Now));
-        if (!view.Transitional) _lastRegular = Views.Last;
+        Views.Add(revision => ProtoConverter.ToProtoView(view, revision, world.Now));
+        if (!view.IsTransitional) _lastRegularView = Views.Last;
     }
 
     void INodeObserver.QuorumChanged(QuorumState state)
     {
-        var view = _lastRegular is { } last && last.Id == state.View?.Id.ToString() ? last.Clone() : null;
-        QuorumStates.Add(revision => ProtoConverter.Quorum(state, view, revision, world.Now));
+        var view = _lastRegularView is { } last && last.Id == state.View?.Id.ToString() ? last.Clone() : null;
+        QuorumStates.Add(revision => ProtoConverter.ToProtoQuorum(state, view, revision, world.Now));
     }
 
     void INodeEffects.PersistQuorum(QuorumRecord record)
     {
-        _disk = record;
-        WhenWritten(core => core.OnQuorumPersisted(world.Now, record, this));
+        _persistedQuorumRecord = record;
+        ScheduleDiskWriteCompletion(core => core.OnQuorumPersisted(world.Now, record, this));
     }
 
-    void INodeEffects.PersistTables(TableRecord record)
+    void INodeEffects.PersistTables(PersistedTableState record)
     {
-        _tables = record;
-        WhenWritten(core => core.OnTablesPersisted(world.Now, record, this));
+        _persistedTables = record;
+        ScheduleDiskWriteCompletion(core => core.OnTablesPersisted(world.Now, record, this));
     }
 
     void INodeObserver.GroupChanged(GroupChange change)
     {
-        GroupPosition++;
-        foreach (var session in _sessions.Values) session.OnChanged(change);
+        GroupEventPosition++;
+        foreach (var session in _groupSessions.Values) session.OnMembershipChanged(change);
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
-        GroupPosition++;
+        GroupEventPosition++;
         var bytes = Google.Protobuf.ByteString.CopyFrom(payload);
-        foreach (var session in _sessions.Values) session.OnMessage(message, bytes);
+        foreach (var session in _groupSessions.Values) session.OnMessage(message, bytes);
         bool isOwn = message.Order.Sender == Id && message.Order.SenderIncarnation == _incarnation;
-        if (isOwn && _receipts.Remove(message.Order.Counter, out var receipt)) receipt.Deliver(message.Order, world.Now);
+        if (isOwn && _receipts.Remove(message.Order.Counter, out var receipt)) receipt.MarkDelivered(message.Order, world.Now);
     }
 
     void INodeObserver.OnLockEvent(in LockEvent lockEvent)
     {
-        if (_locks.TryGetValue(lockEvent.Session.Number, out var locks)) locks.Notify(lockEvent);
+        if (_lockSessions.TryGetValue(lockEvent.Session.Number, out var locks)) locks.SendLockEvent(lockEvent);
     }
 
-    void INodeObserver.GroupDropped(ulong counter)
+    void INodeObserver.GroupMessageDropped(ulong counter)
     {
-        if (_receipts.Remove(counter, out var receipt)) receipt.Fail("never delivered: the sender had left the group");
+        if (_receipts.Remove(counter, out var receipt)) receipt.MarkFailed("never delivered: the sender had left the group");
     }
 
     void INodeObserver.MessageFailed(ulong counter)
     {
-        if (_receipts.Remove(counter, out var receipt)) receipt.Fail("not sent: this node is leaving the cluster");
+        if (_receipts.Remove(counter, out var receipt)) receipt.MarkFailed("not sent: this node is leaving the cluster");
     }
 
-    void INodeEffects.Reserve(ulong upTo)
+    void INodeEffects.ReserveRingSequence(ulong upTo)
     {
-        _reserved = upTo;
-        WhenWritten(core => core.OnReserved(world.Now, upTo, this));
+        _reservedRingSequence = upTo;
+        ScheduleDiskWriteCompletion(core => core.OnReserved(world.Now, upTo, this));
     }
 
-    void INodeEffects.Neighbours(NodeSet neighbours)
+    void INodeEffects.NeighboursChanged(NodeSet neighbours)
     {
         // No tripwires are needed, because a simulated crash notifies all nodes directly.
     }
 
-    void INodeEffects.DiscardReceived()
+    void INodeEffects.DiscardReceivedDatagrams()
     {
         // There is no socket buffer to discard.
     }
 
     // Deferred, because the core must not be disposed while it is running.
-    void INodeEffects.Left() => world.Schedule(TimeSpan.Zero, () => Shutdown("left"));
+    void INodeEffects.LeaveCompleted() => world.Schedule(TimeSpan.Zero, () => Shutdown("left"));
 }

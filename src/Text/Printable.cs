@@ -7,7 +7,7 @@ namespace Membership.Text;
 /// <summary>Escapes untrusted text so that it can be printed safely on one line of a terminal or log.</summary>
 public static class Printable
 {
-    private static readonly SearchValues<char> NeedsQuotes = SearchValues.Create(" ,;:'");
+    private static readonly SearchValues<char> CharactersNeedingQuotes = SearchValues.Create(" ,;:'");
 
     /// <summary>Truncates text to <paramref name="max"/> characters and escapes control characters, line breaks and bidirectional formatting characters.</summary>
     public static string Escape(string text, int max = 80)
@@ -29,6 +29,6 @@ public static class Printable
     public static string Quote(string text)
     {
         var safe = Escape(text);
-        return safe.Length == 0 || safe.AsSpan().ContainsAny(NeedsQuotes) ? $"\"{safe}\"" : safe;
+        return safe.Length == 0 || safe.AsSpan().ContainsAny(CharactersNeedingQuotes) ? $"\"{safe}\"" : safe;
     }
 }

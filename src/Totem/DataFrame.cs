@@ -44,7 +44,7 @@ internal readonly ref struct DataFrame
     public Seq Seq => new(BinaryPrimitives.ReadUInt64LittleEndian(Bytes[SeqOffset..]));
 
     /// <summary>The sender's message counter for the message that contains the first piece.</summary>
-    public ulong FirstCounter => BinaryPrimitives.ReadUInt64LittleEndian(Bytes[30..]);
+    public ulong FirstMessageCounter => BinaryPrimitives.ReadUInt64LittleEndian(Bytes[30..]);
 
     /// <summary>The bytes after the header: the pieces, or the encapsulated frame.</summary>
     public ReadOnlySpan<byte> Body => Bytes[HeaderBytes..];
@@ -63,7 +63,7 @@ internal readonly ref struct DataFrame
         }
         else
         {
-            var pieces = new PieceReader(read.Body);
+            var pieces = new MessagePieceReader(read.Body);
             while (pieces.TryNext(out _))
             {
             }
@@ -82,17 +82,17 @@ internal readonly ref struct DataFrame
     public static void WriteHeader(Span<byte> buffer, byte flags, NodeId sender, RingId ring, Seq seq, ulong firstCounter)
     {
         var writer = new PacketWriter(buffer);
-        writer.Byte((byte)PacketKind.Data);
-        writer.Byte(flags);
-        writer.UInt16(sender.Value);
-        writer.Ring(ring);
-        writer.UInt64(seq.Value);
-        writer.UInt64(firstCounter);
+        writer.WriteByte((byte)PacketKind.Data);
+        writer.WriteByte(flags);
+        writer.WriteUInt16(sender.Value);
+        writer.WriteRingId(ring);
+        writer.WriteUInt64(seq.Value);
+        writer.WriteUInt64(firstCounter);
     }
 }
 
 /// <summary>One piece of a frame: a whole message, or a fragment of one.</summary>
-internal readonly ref struct Piece(byte flags, byte service, ushort fragment, uint total, ReadOnlySpan<byte> payload)
+internal readonly ref struct MessagePiece(byte flags, byte service, ushort fragment, uint total, ReadOnlySpan<byte> payload)
 {
     public const byte FirstFlag = 1;
     public const byte LastFlag = 2;
@@ -112,18 +112,18 @@ internal readonly ref struct Piece(byte flags, byte service, ushort fragment, ui
     public byte Service => service;
 
     /// <summary>The zero-based index of the fragment within its message.</summary>
-    public ushort Fragment => fragment;
+    public ushort FragmentIndex => fragment;
 
     /// <summary>The length of the whole message. Set only on the first fragment.</summary>
-    public uint Total => total;
+    public uint TotalMessageBytes => total;
 
     public ReadOnlySpan<byte> Payload { get; } = payload;
 }
 
 /// <summary>Iterates over the pieces in a frame body.</summary>
-internal ref struct PieceReader(ReadOnlySpan<byte> body)
+internal ref struct MessagePieceReader(ReadOnlySpan<byte> body)
 {
-    private const byte WholeFlags = Piece.FirstFlag | Piece.LastFlag;
+    private const byte WholeFlags = MessagePiece.FirstFlag | MessagePiece.LastFlag;
 
     private ReadOnlySpan<byte> _rest = body;
 
@@ -132,27 +132,27 @@ internal ref struct PieceReader(ReadOnlySpan<byte> body)
 
     // Hot path: every node runs this twice per message, so it reads the header directly instead of using a PacketReader.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryNext(out Piece piece)
+    public bool TryNext(out MessagePiece piece)
     {
         piece = default;
         var rest = _rest;
-        if (rest.IsEmpty || rest[0] == Piece.PaddingFlag) return false;
+        if (rest.IsEmpty || rest[0] == MessagePiece.PaddingFlag) return false;
         var flags = rest[0];
-        var isFirst = (flags & Piece.FirstFlag) != 0;
+        var isFirst = (flags & MessagePiece.FirstFlag) != 0;
         var isWhole = (flags & WholeFlags) == WholeFlags;
         var header = isWhole ? 4 : isFirst ? 10 : 6;
-        if (rest.Length < header || (flags & ~(WholeFlags | Piece.SafeFlag)) != 0) return Fail();
+        if (rest.Length < header || (flags & ~(WholeFlags | MessagePiece.SafeFlag)) != 0) return MarkMalformed();
         var length = BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]);
         var fragment = isWhole ? (ushort)0 : BinaryPrimitives.ReadUInt16LittleEndian(rest[4..]);
-        if (rest.Length - header < length || (fragment == 0) != isFirst) return Fail();
+        if (rest.Length - header < length || (fragment == 0) != isFirst) return MarkMalformed();
         var total = isFirst && !isWhole ? BinaryPrimitives.ReadUInt32LittleEndian(rest[6..]) : 0;
-        piece = new Piece(flags, rest[1], fragment, total, rest.Slice(header, length));
+        piece = new MessagePiece(flags, rest[1], fragment, total, rest.Slice(header, length));
         _rest = rest[(header + length)..];
         return true;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool Fail()
+    private bool MarkMalformed()
     {
         IsMalformed = true;
         return false;

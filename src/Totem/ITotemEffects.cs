@@ -56,7 +56,7 @@ public abstract record TotemLogEvent
     public sealed record Gathering(GatherReason Reason, NodeId? Peer, RingId Ring, TimeSpan SinceToken) : TotemLogEvent;
 
     /// <summary>All proposed members reached consensus, and the representative is sending the commit token.</summary>
-    public sealed record Consensus(RingId Ring, NodeSet Members) : TotemLogEvent;
+    public sealed record ConsensusReached(RingId Ring, NodeSet Members) : TotemLogEvent;
 
     /// <summary>This node accepted a commit token. <c>Proposal</c> is the membership that it computed itself.</summary>
     public sealed record Committing(RingId Ring, NodeSet Members, NodeSet Proposal) : TotemLogEvent;
@@ -68,13 +68,13 @@ public abstract record TotemLogEvent
     public sealed record Recovering(RingId Ring, RingId OldRing, int Frames) : TotemLogEvent;
 
     /// <summary>A flapping node is excluded from the ring until it has been stable for the given time.</summary>
-    public sealed record HeldOut(NodeId Peer, TimeSpan Duration) : TotemLogEvent;
+    public sealed record FlappingNodeExcluded(NodeId Peer, TimeSpan Duration) : TotemLogEvent;
 
     /// <summary>This node stalled: it was not scheduled for the given time.</summary>
-    public sealed record Stalled(TimeSpan Duration, bool Rejoins) : TotemLogEvent;
+    public sealed record LocalNodeStalled(TimeSpan Duration, bool Rejoins) : TotemLogEvent;
 
     /// <summary>An authenticated packet from a peer was malformed and was dropped.</summary>
-    public sealed record Malformed(NodeId Peer, string Description) : TotemLogEvent;
+    public sealed record MalformedPacketDropped(NodeId Peer, string Description) : TotemLogEvent;
 
     /// <summary>A member persistently fails to receive frames that the others have, so the ring excludes it.</summary>
     public sealed record FailedToReceive(NodeId Peer, Seq Aru) : TotemLogEvent;

@@ -73,7 +73,7 @@ public sealed record View(
     public IReadOnlyList<ViewMember> LeftCleanly { get; init; } = [];
 
     /// <summary>True for a transitional view.</summary>
-    public bool Transitional => Id.IsTransitional;
+    public bool IsTransitional => Id.IsTransitional;
 
     /// <summary>The ring sequence number, which status output shows as the view number.</summary>
     public ulong Number => Id.Ring.Sequence;

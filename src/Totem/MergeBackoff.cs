@@ -4,10 +4,10 @@ namespace Membership.Totem;
 internal static class MergeBackoff
 {
     /// <summary>The delay after the first unsuccessful merge.</summary>
-    public static readonly TimeSpan Min = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan MinDelay = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan Max = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the delay that follows <paramref name="current"/>, which is zero before the first unsuccessful merge.</summary>
-    public static TimeSpan After(TimeSpan current) => TimeSpan.FromTicks(Math.Clamp(2 * current.Ticks, Min.Ticks, Max.Ticks));
+    public static TimeSpan GetNextDelay(TimeSpan current) => TimeSpan.FromTicks(Math.Clamp(2 * current.Ticks, MinDelay.Ticks, MaxDelay.Ticks));
 }

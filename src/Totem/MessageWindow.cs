@@ -28,31 +28,31 @@ internal sealed class FramePool
 }
 
 /// <summary>Stores one ring's frames by sequence number until they are delivered locally and known to be at every member.</summary>
-/// <remarks>The window covers the <c>capacity</c> sequence numbers above <see cref="Released"/>. Frames outside that range are rejected.</remarks>
+/// <remarks>The window covers the <c>capacity</c> sequence numbers above <see cref="ReleasedSeq"/>. Frames outside that range are rejected.</remarks>
 internal sealed class MessageWindow(int capacity, FramePool pool)
 {
     private readonly Slot[] _slots = new Slot[capacity];
     private readonly ulong _mask = (ulong)capacity - 1;
 
     /// <summary>The sequence number up to which frames have been freed, because they are stable and locally delivered.</summary>
-    public Seq Released { get; private set; }
+    public Seq ReleasedSeq { get; private set; }
 
     /// <summary>The "all received up to" sequence number: no frame up to it is missing.</summary>
     public Seq Aru { get; private set; }
 
     /// <summary>The highest sequence number stored so far.</summary>
-    public Seq High { get; private set; }
+    public Seq HighestSeq { get; private set; }
 
     /// <summary>The sequence number up to which frames have been delivered.</summary>
-    public Seq Delivered { get; private set; }
+    public Seq DeliveredSeq { get; private set; }
 
     /// <summary>The sequence number up to which every member is known to have all frames.</summary>
-    public Seq Stable { get; private set; }
+    public Seq StableSeq { get; private set; }
 
     /// <summary>Returns true if the sequence number is inside the window.</summary>
-    public bool Fits(Seq seq) => seq > Released && seq.Value - Released.Value <= (ulong)capacity;
+    public bool IsInWindow(Seq seq) => seq > ReleasedSeq && seq.Value - ReleasedSeq.Value <= (ulong)capacity;
 
-    public bool Contains(Seq seq) => seq > Released && seq <= High && _slots[seq.Value & _mask].Bytes is not null;
+    public bool Contains(Seq seq) => seq > ReleasedSeq && seq <= HighestSeq && _slots[seq.Value & _mask].Bytes is not null;
 
     /// <summary>Returns true if the frame has been received, whether it is still stored or already released.</summary>
     public bool HasReceived(Seq seq) => seq <= Aru || Contains(seq);
@@ -62,7 +62,7 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     {
         get
         {
-            Invariant.Holds(Contains(seq), "TOTEM-1", $"{seq}, released {Released}, high {High}");
+            Invariant.Holds(Contains(seq), "TOTEM-1", $"{seq}, released {ReleasedSeq}, high {HighestSeq}");
             ref var slot = ref _slots[seq.Value & _mask];
             return slot.Bytes.AsSpan(0, slot.Length);
         }
@@ -71,39 +71,39 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     /// <summary>Stores a copy of a frame. Returns false if the frame is a duplicate or lies outside the window.</summary>
     public bool TryAdd(Seq seq, ReadOnlySpan<byte> frame)
     {
-        if (!Fits(seq) || HasReceived(seq)) return false;
+        if (!IsInWindow(seq) || HasReceived(seq)) return false;
         var buffer = pool.Rent(frame.Length);
         frame.CopyTo(buffer.Bytes);
-        Put(seq, buffer, frame.Length);
+        AddOwnedBuffer(seq, buffer, frame.Length);
         return true;
     }
 
     /// <summary>Stores a frame without copying it and takes ownership of its pooled buffer. Used for locally created frames.</summary>
-    public void Put(Seq seq, FrameBuffer buffer, int length)
+    public void AddOwnedBuffer(Seq seq, FrameBuffer buffer, int length)
     {
-        Invariant.Holds(Fits(seq) && !HasReceived(seq), "TOTEM-2", $"{seq}, released {Released}, high {High}");
+        Invariant.Holds(IsInWindow(seq) && !HasReceived(seq), "TOTEM-2", $"{seq}, released {ReleasedSeq}, high {HighestSeq}");
         _slots[seq.Value & _mask] = new Slot(buffer.Bytes, buffer.SizeClass, length);
-        if (seq > High) High = seq;
+        if (seq > HighestSeq) HighestSeq = seq;
         var aru = Aru;
-        while (aru < High && _slots[(aru.Value + 1) & _mask].Bytes is not null) aru = aru.Next;
+        while (aru < HighestSeq && _slots[(aru.Value + 1) & _mask].Bytes is not null) aru = aru.Next;
         Aru = aru;
     }
 
     public void MarkDelivered(Seq seq)
     {
-        Invariant.Holds(seq > Delivered, "TOTEM-3", $"{seq} after {Delivered}");
-        Delivered = seq;
+        Invariant.Holds(seq > DeliveredSeq, "TOTEM-3", $"{seq} after {DeliveredSeq}");
+        DeliveredSeq = seq;
     }
 
     /// <summary>Records that every member has the frames up to <paramref name="stable"/>, and frees those that have been delivered.</summary>
-    public void Release(Seq stable)
+    public void ReleaseStableFrames(Seq stable)
     {
-        if (stable > Stable) Stable = stable;
-        var end = Stable < Delivered ? Stable : Delivered;
-        while (Released < end)
+        if (stable > StableSeq) StableSeq = stable;
+        var end = StableSeq < DeliveredSeq ? StableSeq : DeliveredSeq;
+        while (ReleasedSeq < end)
         {
-            Released = Released.Next;
-            Free(Released);
+            ReleasedSeq = ReleasedSeq.Next;
+            Free(ReleasedSeq);
         }
     }
 
@@ -123,8 +123,8 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
     /// <summary>Frees all frames and resets the window for a new ring.</summary>
     public void Clear()
     {
-        for (var seq = Released.Next; seq <= High; seq = seq.Next) Free(seq);
-        Released = Aru = High = Delivered = Stable = Seq.None;
+        for (var seq = ReleasedSeq.Next; seq <= HighestSeq; seq = seq.Next) Free(seq);
+        ReleasedSeq = Aru = HighestSeq = DeliveredSeq = StableSeq = Seq.None;
     }
 
     private void Free(Seq seq)

@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Totem;
 
 /// <summary>The ring protocol's state for one peer.</summary>
-internal sealed class KnownPeer
+internal sealed class RingPeerState
 {
     /// <summary>The peer's short incarnation id, or 0 if it is unknown.</summary>
     public ulong Incarnation { get; set; }
@@ -15,7 +15,7 @@ internal sealed class KnownPeer
     public bool HasLeft { get; set; }
 
     /// <summary>True if the peer is excluded from the forming ring because it sent no Join before the consensus timeout. A Join from the peer clears this.</summary>
-    public bool IsSilent { get; set; }
+    public bool MissedJoinTimeout { get; set; }
 
     /// <summary>True if the peer is excluded from the forming ring regardless of its Joins, because it never agreed or fails to receive.</summary>
     public bool IsFailed { get; set; }
@@ -24,22 +24,22 @@ internal sealed class KnownPeer
     public bool IsGathering { get; set; }
 
     /// <summary>The nodes with which the peer has two-way contact according to its heartbeats, or null if unknown.</summary>
-    public NodeSet? Hears { get; set; }
+    public NodeSet? ReachableNodes { get; set; }
 
     /// <summary>The nodes that are missing from the peer's node table, according to its last Join.</summary>
-    public NodeSet MissingNodes { get; set; }
+    public NodeSet NodesMissingFromTable { get; set; }
 
     /// <summary>The ring that the peer last announced.</summary>
-    public RingId Ring { get; set; }
+    public RingId AnnouncedRing { get; set; }
 
     /// <summary>The members of the ring that the peer last announced.</summary>
     public NodeSet RingMembers { get; set; }
 
     /// <summary>True if the peer's ring announced that it excludes this node.</summary>
-    public bool HoldsOutSelf { get; set; }
+    public bool ExcludesLocalNode { get; set; }
 
     /// <summary>The time until which the peer is excluded from new memberships.</summary>
-    public Instant HeldOutUntil { get; set; }
+    public Instant ExcludedUntil { get; set; }
 
     /// <summary>The time until which the peer's Joins are ignored after a merge that changed nothing. A change of the peer's connectivity ends this period early.</summary>
     public Instant IgnoreJoinsUntil { get; set; }
@@ -48,30 +48,30 @@ internal sealed class KnownPeer
     public Instant MemberSince { get; set; } = Instant.Never;
 
     /// <summary>The flap damping state, based on the peer's recent short memberships.</summary>
-    public HoldDown HoldDown { get; } = new();
+    public FlapDamper FlapDamping { get; } = new();
 
     /// <summary>Resets all state for a new incarnation of the peer.</summary>
     public void ResetForIncarnation(ulong incarnation)
     {
         Incarnation = incarnation;
-        HasLeft = IsSilent = IsFailed = IsGathering = IsReachable = HoldsOutSelf = false;
-        Hears = null;
-        Ring = RingId.None;
-        RingMembers = MissingNodes = NodeSet.Empty;
-        HeldOutUntil = IgnoreJoinsUntil = default;
+        HasLeft = MissedJoinTimeout = IsFailed = IsGathering = IsReachable = ExcludesLocalNode = false;
+        ReachableNodes = null;
+        AnnouncedRing = RingId.None;
+        RingMembers = NodesMissingFromTable = NodeSet.Empty;
+        ExcludedUntil = IgnoreJoinsUntil = default;
         MemberSince = Instant.Never;
-        HoldDown.Reset();
+        FlapDamping.Reset();
     }
 }
 
 /// <summary>Flap damping for a node whose memberships keep ending early. The first two failures are free; after that the node is excluded for 1 s, doubling up to 60 s.</summary>
-internal sealed class HoldDown
+internal sealed class FlapDamper
 {
     /// <summary>A membership that ends sooner than this counts as a flap.</summary>
-    public static readonly TimeSpan ShortMembership = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan FlapThreshold = TimeSpan.FromSeconds(5);
 
     /// <summary>A membership that lasts this long clears the flap history.</summary>
-    public static readonly TimeSpan StableMembership = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan StableMembershipDuration = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan FlapHistoryWindow = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan HoldDownMin = TimeSpan.FromSeconds(1);
@@ -79,36 +79,36 @@ internal sealed class HoldDown
     private const int ToleratedFlaps = 2;
 
     private Instant _lastFlapAt;
-    private TimeSpan _current;
-    private int _flaps;
+    private TimeSpan _holdDownDuration;
+    private int _flapCount;
 
     /// <summary>Records a flap and returns how long to exclude the node, counted from <paramref name="now"/>.</summary>
     public TimeSpan RecordFlap(Instant now)
     {
-        if (_flaps > 0 && now - _lastFlapAt > FlapHistoryWindow + _current) Reset();
-        _flaps++;
+        if (_flapCount > 0 && now - _lastFlapAt > FlapHistoryWindow + _holdDownDuration) Reset();
+        _flapCount++;
         _lastFlapAt = now;
-        return _flaps <= ToleratedFlaps ? TimeSpan.Zero : IncreaseHoldDown();
+        return _flapCount <= ToleratedFlaps ? TimeSpan.Zero : IncreaseHoldDown();
     }
 
     /// <summary>Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure excludes the node, and each repeat excludes it for longer.</summary>
     public TimeSpan RecordReceiveFailure(Instant now)
     {
-        if (now - _lastFlapAt > FlapHistoryWindow + _current) Reset();
-        _flaps = ToleratedFlaps + 1;
+        if (now - _lastFlapAt > FlapHistoryWindow + _holdDownDuration) Reset();
+        _flapCount = ToleratedFlaps + 1;
         _lastFlapAt = now;
         return IncreaseHoldDown();
     }
 
     public void Reset()
     {
-        _flaps = 0;
-        _current = TimeSpan.Zero;
+        _flapCount = 0;
+        _holdDownDuration = TimeSpan.Zero;
     }
 
     private TimeSpan IncreaseHoldDown()
     {
-        _current = _current == TimeSpan.Zero ? HoldDownMin : _current * 2 < HoldDownMax ? _current * 2 : HoldDownMax;
-        return _current;
+        _holdDownDuration = _holdDownDuration == TimeSpan.Zero ? HoldDownMin : _holdDownDuration * 2 < HoldDownMax ? _holdDownDuration * 2 : HoldDownMax;
+        return _holdDownDuration;
     }
 }

@@ -11,110 +11,110 @@ internal sealed class SendQueue(int bytesMax)
     private const int SpareChunksMax = 8;
 
     private readonly int _chunkBytes = Math.Min(ChunkBytes, bytesMax);
-    private readonly Stack<Chunk> _spare = new();
-    private Chunk _filling = new(Math.Min(ChunkBytes, bytesMax));
+    private readonly Stack<Chunk> _spareChunks = new();
+    private Chunk _currentChunk = new(Math.Min(ChunkBytes, bytesMax));
     private Message[] _messages = new Message[64];
     private int _head;
     private int _count;
 
     /// <summary>The number of payload bytes not yet packed into a frame.</summary>
-    public int Bytes { get; private set; }
+    public int QueuedBytes { get; private set; }
 
     public bool IsEmpty => _count == 0;
 
     public int Count => _count;
 
     /// <summary>The counter of the first queued message, or 0 if the queue is empty.</summary>
-    public ulong HeadCounter => _count == 0 ? 0 : _messages[_head].Counter;
+    public ulong FirstMessageCounter => _count == 0 ? 0 : _messages[_head].Counter;
 
     /// <summary>Appends a copy of a message. Returns false if the queue is full.</summary>
     public bool TryAdd(ulong counter, DeliveryLevel level, byte service, ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
     {
         var length = header.Length + payload.Length;
-        if (_count > 0 && Bytes + length > bytesMax) return false;
+        if (_count > 0 && QueuedBytes + length > bytesMax) return false;
         if (_count == _messages.Length) Grow();
         var chunk = GetChunkFor(length);
-        header.CopyTo(chunk.Bytes.AsSpan(chunk.Used));
-        payload.CopyTo(chunk.Bytes.AsSpan(chunk.Used + header.Length));
-        _messages[(_head + _count) & (_messages.Length - 1)] = new Message(counter, level, service, chunk, chunk.Used, length);
-        chunk.Used += length;
-        chunk.Messages++;
+        header.CopyTo(chunk.Bytes.AsSpan(chunk.UsedBytes));
+        payload.CopyTo(chunk.Bytes.AsSpan(chunk.UsedBytes + header.Length));
+        _messages[(_head + _count) & (_messages.Length - 1)] = new Message(counter, level, service, chunk, chunk.UsedBytes, length);
+        chunk.UsedBytes += length;
+        chunk.MessageCount++;
         _count++;
-        Bytes += length;
+        QueuedBytes += length;
         return true;
     }
 
     /// <summary>Packs queued messages into a frame body and returns its length. If more data is queued, pads the body so that the frames of a burst have equal size. Also outputs the first piece's counter and whether the frame completes a safe message.</summary>
-    public int Pack(Span<byte> body, out ulong firstCounter, out bool isSafe)
+    public int PackIntoFrame(Span<byte> body, out ulong firstCounter, out bool isSafe)
     {
-        firstCounter = HeadCounter;
+        firstCounter = FirstMessageCounter;
         isSafe = false;
         var length = 0;
         while (_count > 0)
         {
             ref var message = ref _messages[_head];
-            var rest = message.Length - message.Sent;
+            var rest = message.Length - message.SentBytes;
             var space = body.Length - length;
-            var isWhole = message.Sent == 0 && rest + WholeMessageHeaderBytes <= space;
+            var isWhole = message.SentBytes == 0 && rest + WholeMessageHeaderBytes <= space;
             if (!isWhole && space < Math.Max(body.Length / 8, DataFrame.PieceHeaderBytesMax + 1)) break;
-            length += isWhole ? WriteWhole(ref message, body[length..]) : WriteFragment(ref message, body[length..], rest);
-            if (message.Sent < message.Length) break;
+            length += isWhole ? WriteWholeMessage(ref message, body[length..]) : WriteFragment(ref message, body[length..], rest);
+            if (message.SentBytes < message.Length) break;
             isSafe |= message.Level == DeliveryLevel.Safe;
             Pop();
         }
 
         if (_count == 0 || length == body.Length) return length;
         body[length..].Clear();
-        body[length] = Piece.PaddingFlag;
+        body[length] = MessagePiece.PaddingFlag;
         return body.Length;
     }
 
     /// <summary>Restarts the first message from its beginning, because the ring that ordered its earlier fragments ended before the last one was sent.</summary>
-    public void Rewind()
+    public void RestartFirstMessage()
     {
         if (_count == 0) return;
         ref var message = ref _messages[_head];
-        Bytes += message.Sent;
-        message.Sent = 0;
-        message.Fragment = 0;
+        QueuedBytes += message.SentBytes;
+        message.SentBytes = 0;
+        message.NextFragmentIndex = 0;
     }
 
-    private int WriteWhole(ref Message message, Span<byte> space)
+    private int WriteWholeMessage(ref Message message, Span<byte> space)
     {
-        space[0] = (byte)(Piece.FirstFlag | Piece.LastFlag | LevelFlag(message.Level));
+        space[0] = (byte)(MessagePiece.FirstFlag | MessagePiece.LastFlag | LevelFlag(message.Level));
         space[1] = message.Service;
         BinaryPrimitives.WriteUInt16LittleEndian(space[2..], (ushort)message.Length);
         message.Payload.CopyTo(space[WholeMessageHeaderBytes..]);
-        message.Sent = message.Length;
-        Bytes -= message.Length;
+        message.SentBytes = message.Length;
+        QueuedBytes -= message.Length;
         return WholeMessageHeaderBytes + message.Length;
     }
 
     private int WriteFragment(ref Message message, Span<byte> space, int rest)
     {
-        var isFirst = message.Sent == 0;
+        var isFirst = message.SentBytes == 0;
         var header = isFirst ? 10 : 6;
         var size = Math.Min(Math.Min(rest, space.Length - header), ushort.MaxValue);
 
         // A message is also fragmented if it merely exceeds the space left in this frame. Its last fragment is never empty.
         var isLast = size == rest;
-        space[0] = (byte)((isFirst ? Piece.FirstFlag : 0) | (isLast ? Piece.LastFlag : 0) | LevelFlag(message.Level));
+        space[0] = (byte)((isFirst ? MessagePiece.FirstFlag : 0) | (isLast ? MessagePiece.LastFlag : 0) | LevelFlag(message.Level));
         space[1] = message.Service;
         BinaryPrimitives.WriteUInt16LittleEndian(space[2..], (ushort)size);
-        BinaryPrimitives.WriteUInt16LittleEndian(space[4..], message.Fragment++);
+        BinaryPrimitives.WriteUInt16LittleEndian(space[4..], message.NextFragmentIndex++);
         if (isFirst) BinaryPrimitives.WriteUInt32LittleEndian(space[6..], (uint)message.Length);
-        message.Payload.Slice(message.Sent, size).CopyTo(space[header..]);
-        message.Sent += size;
-        Bytes -= size;
+        message.Payload.Slice(message.SentBytes, size).CopyTo(space[header..]);
+        message.SentBytes += size;
+        QueuedBytes -= size;
         return header + size;
     }
 
-    private static int LevelFlag(DeliveryLevel level) => level == DeliveryLevel.Safe ? Piece.SafeFlag : 0;
+    private static int LevelFlag(DeliveryLevel level) => level == DeliveryLevel.Safe ? MessagePiece.SafeFlag : 0;
 
     private void Pop()
     {
         ref var message = ref _messages[_head];
-        if (--message.Chunk.Messages == 0) Recycle(message.Chunk);
+        if (--message.Chunk.MessageCount == 0) RecycleChunk(message.Chunk);
         message = default;
         _head = (_head + 1) & (_messages.Length - 1);
         _count--;
@@ -123,15 +123,15 @@ internal sealed class SendQueue(int bytesMax)
     /// <summary>Returns a chunk with space for a payload. A payload larger than the chunk size gets a dedicated chunk.</summary>
     private Chunk GetChunkFor(int bytes)
     {
-        if (_filling.Used + bytes <= _filling.Bytes.Length) return _filling;
+        if (_currentChunk.UsedBytes + bytes <= _currentChunk.Bytes.Length) return _currentChunk;
         if (bytes > _chunkBytes) return new Chunk(bytes);
-        return _filling = _spare.TryPop(out var spare) ? spare : new Chunk(_chunkBytes);
+        return _currentChunk = _spareChunks.TryPop(out var spare) ? spare : new Chunk(_chunkBytes);
     }
 
-    private void Recycle(Chunk chunk)
+    private void RecycleChunk(Chunk chunk)
     {
-        chunk.Used = 0;
-        if (chunk != _filling && chunk.Bytes.Length == _chunkBytes && _spare.Count < SpareChunksMax) _spare.Push(chunk);
+        chunk.UsedBytes = 0;
+        if (chunk != _currentChunk && chunk.Bytes.Length == _chunkBytes && _spareChunks.Count < SpareChunksMax) _spareChunks.Push(chunk);
     }
 
     private void Grow()
@@ -145,8 +145,8 @@ internal sealed class SendQueue(int bytesMax)
     private sealed class Chunk(int bytes)
     {
         public readonly byte[] Bytes = GC.AllocateUninitializedArray<byte>(bytes);
-        public int Used;
-        public int Messages;
+        public int UsedBytes;
+        public int MessageCount;
     }
 
     private struct Message(ulong counter, DeliveryLevel level, byte service, Chunk chunk, int offset, int length)
@@ -156,8 +156,8 @@ internal sealed class SendQueue(int bytesMax)
         public readonly byte Service = service;
         public readonly Chunk Chunk = chunk;
         public readonly int Length = length;
-        public int Sent;
-        public ushort Fragment;
+        public int SentBytes;
+        public ushort NextFragmentIndex;
 
         public readonly ReadOnlySpan<byte> Payload => Chunk.Bytes.AsSpan(offset, Length);
     }

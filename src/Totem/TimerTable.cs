@@ -45,20 +45,20 @@ internal enum TotemTimer
 /// <summary>Stores the deadline of each ring protocol timer.</summary>
 internal sealed class TimerTable
 {
-    private readonly Instant[] _due = new Instant[(int)TotemTimer.Count];
+    private readonly Instant[] _deadlines = new Instant[(int)TotemTimer.Count];
     private Instant _earliest = Instant.Never;
     private bool _isStale;
 
-    public TimerTable() => Array.Fill(_due, Instant.Never);
+    public TimerTable() => Array.Fill(_deadlines, Instant.Never);
 
     /// <summary>The earliest deadline, or <see cref="Instant.Never"/> if no timer is armed.</summary>
-    public Instant Earliest
+    public Instant EarliestDeadline
     {
         get
         {
             if (!_isStale) return _earliest;
             _earliest = Instant.Never;
-            foreach (var due in _due)
+            foreach (var due in _deadlines)
             {
                 if (due < _earliest) _earliest = due;
             }
@@ -68,13 +68,13 @@ internal sealed class TimerTable
         }
     }
 
-    public bool IsArmed(TotemTimer timer) => _due[(int)timer] != Instant.Never;
+    public bool IsArmed(TotemTimer timer) => _deadlines[(int)timer] != Instant.Never;
 
-    public Instant Due(TotemTimer timer) => _due[(int)timer];
+    public Instant GetDeadline(TotemTimer timer) => _deadlines[(int)timer];
 
     public void Arm(TotemTimer timer, Instant at)
     {
-        _due[(int)timer] = at;
+        _deadlines[(int)timer] = at;
         _isStale = true;
     }
 
@@ -83,17 +83,17 @@ internal sealed class TimerTable
     /// <summary>If the timer is due at <paramref name="now"/>, cancels it and returns true.</summary>
     public bool TryExpire(TotemTimer timer, Instant now)
     {
-        if (_due[(int)timer] > now) return false;
+        if (_deadlines[(int)timer] > now) return false;
         Cancel(timer);
         return true;
     }
 
     /// <summary>Delays every timer that is due before <paramref name="earliest"/> until that time. Used after a local stall.</summary>
-    public void Postpone(Instant earliest)
+    public void PostponeAllUntil(Instant earliest)
     {
-        for (var i = 0; i < _due.Length; i++)
+        for (var i = 0; i < _deadlines.Length; i++)
         {
-            if (_due[i] < earliest) _due[i] = earliest;
+            if (_deadlines[i] < earliest) _deadlines[i] = earliest;
         }
 
         _isStale = true;

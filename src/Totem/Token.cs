@@ -9,15 +9,15 @@ internal readonly record struct SeqRange(Seq First, int Count);
 internal sealed class Token
 {
     /// <summary>The maximum number of retransmission request ranges in a token.</summary>
-    public const int RequestsMax = 48;
+    public const int RetransmitRequestsMax = 48;
 
     /// <summary>The maximum size of a token in bytes.</summary>
-    public const int BytesMax = HeaderBytes + (RequestsMax * RequestBytes);
+    public const int BytesMax = HeaderBytes + (RetransmitRequestsMax * RequestBytes);
 
     private const int HeaderBytes = 75;
     private const int RequestBytes = 10;
 
-    private readonly SeqRange[] _requests = new SeqRange[RequestsMax];
+    private readonly SeqRange[] _retransmitRequests = new SeqRange[RetransmitRequestsMax];
 
     public RingId Ring { get; set; }
 
@@ -34,7 +34,7 @@ internal sealed class Token
     public NodeId AruNode { get; set; }
 
     /// <summary>The number of bytes multicast by all members during the last rotation.</summary>
-    public uint FlowBytes { get; set; }
+    public uint BytesSentLastRotation { get; set; }
 
     /// <summary>The total number of bytes in all members' send queues.</summary>
     public uint BacklogBytes { get; set; }
@@ -49,22 +49,22 @@ internal sealed class Token
     public byte IdleRotations { get; set; }
 
     /// <summary>The nodes that any member excluded during the last full rotation, as positions in the table of the token's sender.</summary>
-    public NodeSet HeldOut { get; set; }
+    public NodeSet ExcludedNodes { get; set; }
 
-    /// <summary>The excluded nodes collected since the token last visited the representative. They become <see cref="HeldOut"/> at its next visit.</summary>
-    public NodeSet HeldOutSoFar { get; set; }
+    /// <summary>The excluded nodes collected since the token last visited the representative. They become <see cref="ExcludedNodes"/> at its next visit.</summary>
+    public NodeSet NodesExcludedThisRotation { get; set; }
 
-    public int RequestCount { get; private set; }
+    public int RetransmitRequestCount { get; private set; }
 
-    public SeqRange Request(int index) => _requests[index];
+    public SeqRange GetRetransmitRequest(int index) => _retransmitRequests[index];
 
-    public void ClearRequests() => RequestCount = 0;
+    public void ClearRetransmitRequests() => RetransmitRequestCount = 0;
 
     /// <summary>Adds a retransmission request. Returns false if the token is full.</summary>
-    public bool TryAddRequest(SeqRange range)
+    public bool TryAddRetransmitRequest(SeqRange range)
     {
-        if (RequestCount == RequestsMax) return false;
-        _requests[RequestCount++] = range;
+        if (RetransmitRequestCount == RetransmitRequestsMax) return false;
+        _retransmitRequests[RetransmitRequestCount++] = range;
         return true;
     }
 
@@ -76,41 +76,41 @@ internal sealed class Token
         Seq = other.Seq;
         Aru = other.Aru;
         AruNode = other.AruNode;
-        FlowBytes = other.FlowBytes;
+        BytesSentLastRotation = other.BytesSentLastRotation;
         BacklogBytes = other.BacklogBytes;
         RecoveringNode = other.RecoveringNode;
         LastSender = other.LastSender;
         IdleRotations = other.IdleRotations;
-        HeldOut = other.HeldOut;
-        HeldOutSoFar = other.HeldOutSoFar;
-        RequestCount = other.RequestCount;
-        other._requests.AsSpan(0, RequestCount).CopyTo(_requests);
+        ExcludedNodes = other.ExcludedNodes;
+        NodesExcludedThisRotation = other.NodesExcludedThisRotation;
+        RetransmitRequestCount = other.RetransmitRequestCount;
+        other._retransmitRequests.AsSpan(0, RetransmitRequestCount).CopyTo(_retransmitRequests);
     }
 
     /// <summary>Reads a token that follows its kind byte. Returns false if the token is malformed.</summary>
     public bool TryRead(ReadOnlySpan<byte> bytes)
     {
         var reader = new PacketReader(bytes);
-        Ring = reader.Ring();
-        TokenSeq = reader.UInt64();
-        Seq = new Seq(reader.UInt64());
-        Aru = new Seq(reader.UInt64());
-        AruNode = new NodeId(reader.UInt16());
-        FlowBytes = reader.UInt32();
-        BacklogBytes = reader.UInt32();
-        RecoveringNode = new NodeId(reader.UInt16());
-        LastSender = new NodeId(reader.UInt16());
-        IdleRotations = reader.Byte();
-        HeldOut = new NodeSet(reader.UInt64());
-        HeldOutSoFar = new NodeSet(reader.UInt64());
-        RequestCount = 0;
-        var count = reader.Byte();
-        if (count > RequestsMax) return false;
+        Ring = reader.ReadRingId();
+        TokenSeq = reader.ReadUInt64();
+        Seq = new Seq(reader.ReadUInt64());
+        Aru = new Seq(reader.ReadUInt64());
+        AruNode = new NodeId(reader.ReadUInt16());
+        BytesSentLastRotation = reader.ReadUInt32();
+        BacklogBytes = reader.ReadUInt32();
+        RecoveringNode = new NodeId(reader.ReadUInt16());
+        LastSender = new NodeId(reader.ReadUInt16());
+        IdleRotations = reader.ReadByte();
+        ExcludedNodes = new NodeSet(reader.ReadUInt64());
+        NodesExcludedThisRotation = new NodeSet(reader.ReadUInt64());
+        RetransmitRequestCount = 0;
+        var count = reader.ReadByte();
+        if (count > RetransmitRequestsMax) return false;
         for (var i = 0; i < count; i++)
         {
-            var range = new SeqRange(new Seq(reader.UInt64()), reader.UInt16());
+            var range = new SeqRange(new Seq(reader.ReadUInt64()), reader.ReadUInt16());
             if (range.Count == 0 || range.First == Seq.None || range.First.Value > Seq.Value || (ulong)range.Count > Seq.Value - range.First.Value + 1) return false;
-            _requests[RequestCount++] = range;
+            _retransmitRequests[RetransmitRequestCount++] = range;
         }
 
         return reader.IsComplete && Aru <= Seq;
@@ -120,24 +120,24 @@ internal sealed class Token
     public int Write(Span<byte> buffer)
     {
         var writer = new PacketWriter(buffer);
-        writer.Byte((byte)PacketKind.Token);
-        writer.Ring(Ring);
-        writer.UInt64(TokenSeq);
-        writer.UInt64(Seq.Value);
-        writer.UInt64(Aru.Value);
-        writer.UInt16(AruNode.Value);
-        writer.UInt32(FlowBytes);
-        writer.UInt32(BacklogBytes);
-        writer.UInt16(RecoveringNode.Value);
-        writer.UInt16(LastSender.Value);
-        writer.Byte(IdleRotations);
-        writer.UInt64(HeldOut.Bits);
-        writer.UInt64(HeldOutSoFar.Bits);
-        writer.Byte((byte)RequestCount);
-        for (var i = 0; i < RequestCount; i++)
+        writer.WriteByte((byte)PacketKind.Token);
+        writer.WriteRingId(Ring);
+        writer.WriteUInt64(TokenSeq);
+        writer.WriteUInt64(Seq.Value);
+        writer.WriteUInt64(Aru.Value);
+        writer.WriteUInt16(AruNode.Value);
+        writer.WriteUInt32(BytesSentLastRotation);
+        writer.WriteUInt32(BacklogBytes);
+        writer.WriteUInt16(RecoveringNode.Value);
+        writer.WriteUInt16(LastSender.Value);
+        writer.WriteByte(IdleRotations);
+        writer.WriteUInt64(ExcludedNodes.Bits);
+        writer.WriteUInt64(NodesExcludedThisRotation.Bits);
+        writer.WriteByte((byte)RetransmitRequestCount);
+        for (var i = 0; i < RetransmitRequestCount; i++)
         {
-            writer.UInt64(_requests[i].First.Value);
-            writer.UInt16((ushort)_requests[i].Count);
+            writer.WriteUInt64(_retransmitRequests[i].First.Value);
+            writer.WriteUInt16((ushort)_retransmitRequests[i].Count);
         }
 
         return writer.Length;

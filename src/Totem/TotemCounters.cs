@@ -25,7 +25,7 @@ public sealed class TotemCounters
     public long FramesDuplicate { get; internal set; }
 
     /// <summary>The number of frames dropped because they belong to another ring.</summary>
-    public long FramesForeign { get; internal set; }
+    public long FramesFromOtherRings { get; internal set; }
 
     /// <summary>The number of locally submitted messages that have been delivered on this node.</summary>
     public long MessagesSent { get; internal set; }
@@ -37,20 +37,20 @@ public sealed class TotemCounters
     public long BytesDelivered { get; internal set; }
 
     /// <summary>The number of regular views installed.</summary>
-    public long Views { get; internal set; }
+    public long ViewsInstalled { get; internal set; }
 
     /// <summary>The number of times that the node entered the Gather state.</summary>
-    public long Gathers { get; internal set; }
+    public long GatherCount { get; internal set; }
 
     /// <summary>The number of token loss timeouts.</summary>
     public long TokenLosses { get; internal set; }
 
     /// <summary>The number of authenticated packets that were malformed.</summary>
-    public long Malformed { get; internal set; }
+    public long MalformedPackets { get; internal set; }
 
     /// <summary>The number of token rotations measured. Only rotations during which the ring was never idle are measured.</summary>
-    public long Rotations { get; internal set; }
+    public long MeasuredRotations { get; internal set; }
 
     /// <summary>The duration of the last measured rotation in nanoseconds.</summary>
-    public long RotationNanoseconds { get; internal set; }
+    public long LastRotationNanoseconds { get; internal set; }
 }

@@ -5,29 +5,29 @@ namespace Membership.Totem;
 // The Commit state. The commit token collects each member's old-ring state in its first rotation and distributes it in its second (TOCS'95, "Membership Protocol").
 public sealed partial class TotemNode
 {
-    private CommitToken _commit;
+    private CommitToken _commitToken;
     private CommitToken _receivedCommit;
 
     /// <summary>Translates the node sets in tokens from the predecessor's node table. The table arrives with the commit token and cannot change without a new ring.</summary>
-    private TableMap _predecessorTable;
+    private NodeTableTranslator _predecessorTable;
     private bool _hasOriginatedToken;
 
     /// <summary>Creates and sends the commit token. Called on the representative once consensus is reached.</summary>
-    private void SendFirstCommit(Instant now, RingId ring, ITotemEffects effects)
+    private void SendFirstCommitToken(Instant now, RingId ring, ITotemEffects effects)
     {
-        _commit.Begin(ring);
-        foreach (var member in _proposal)
+        _commitToken.ResetForRing(ring);
+        foreach (var member in _proposedMembers)
         {
             var epoch = member == _self ? _gatherEpoch : _joins[member].Epoch;
-            _commit.AddMember(member, _peers[member].Incarnation, epoch, _localJoin.Row(member).Hears);
+            _commitToken.AddMember(member, _peers[member].Incarnation, epoch, _localJoin.GetConnectivityRow(member).ReachableNodes);
         }
 
-        _commit.SetState(_self, LocalOldRingState(now));
-        _commit.Visits = 1;
+        _commitToken.SetOldRingState(_self, LocalOldRingState(now));
+        _commitToken.HopCount = 1;
         EnterCommit(now, effects);
     }
 
-    private OldRingState LocalOldRingState(Instant now) => new(_ring, _window.Aru, _window.High, _window.Delivered, _obligations, HeldOutNow(now));
+    private OldRingState LocalOldRingState(Instant now) => new(_ring, _window.Aru, _window.HighestSeq, _window.DeliveredSeq, _deliveryObligations, GetLocallyExcludedNodes(now));
 
     private void EnterCommit(Instant now, ITotemEffects effects)
     {
@@ -37,20 +37,20 @@ public sealed partial class TotemNode
         _passedAt = null;
         _previousAru = _previousSeq = Seq.None;
         foreach (var timer in GatherTimers) _timers.Cancel(timer);
-        ObserveRingSequence(_commit.Ring.Sequence, effects);
+        ObserveRingSequence(_commitToken.Ring.Sequence, effects);
         ChangeState(TotemState.Commit, effects);
-        ForwardCommit(now, effects);
+        ForwardCommitToken(now, effects);
     }
 
     private static readonly TotemTimer[] GatherTimers = [TotemTimer.Join, TotemTimer.Consensus];
 
-    private void ForwardCommit(Instant now, ITotemEffects effects)
+    private void ForwardCommitToken(Instant now, ITotemEffects effects)
     {
-        _tokenPacketLength = _commit.Write(_tokenPacket);
-        _tokenTarget = Successor(_commit.Members);
-        _retransmitAfter = RetransmitStart;
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
-        SendStoredToken(now + _retransmitAfter, effects);
+        _tokenPacketLength = _commitToken.Write(_tokenPacket);
+        _tokenTarget = Successor(_commitToken.Members);
+        _tokenRetransmitDelay = InitialTokenRetransmitDelay;
+        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        SendStoredToken(now + _tokenRetransmitDelay, effects);
     }
 
     private void OnCommitToken(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
@@ -74,91 +74,91 @@ public sealed partial class TotemNode
     private void OnCommitWhileGathering(Instant now, ITotemEffects effects)
     {
         var token = _receivedCommit;
-        var isStale = token.IsFilled
+        var isStale = token.HasAllMemberStates
             || token.Ring.Sequence <= _ring.Sequence
-            || token.Epoch(_self) != _gatherEpoch
-            || token.Incarnation(_self) != _incarnation
-            || token.Ring.Representative != _nodes[token.Members.First];
+            || token.GetGatherEpoch(_self) != _gatherEpoch
+            || token.GetIncarnation(_self) != _incarnation
+            || token.Ring.Representative != _nodes[token.Members.FirstPosition];
         if (isStale) return;
-        if (!IsAcceptable(token))
+        if (!IsCommitTokenAcceptable(token))
         {
-            effects.LogEvent(new TotemLogEvent.CommitRefused(token.Ring, token.Members, _proposal));
+            effects.LogEvent(new TotemLogEvent.CommitRefused(token.Ring, token.Members, _proposedMembers));
             ResendProposal(now, effects);
             return;
         }
 
         ObserveRingSequence(token.Ring.Sequence, effects);
-        if (token.Ring.Sequence > _reservedUpTo) return;
-        CopyCommit(token);
-        _commit.SetState(_self, LocalOldRingState(now));
-        _commit.Visits++;
-        effects.LogEvent(new TotemLogEvent.Committing(token.Ring, token.Members, _proposal));
+        if (token.Ring.Sequence > _reservedRingSequence) return;
+        CopyCommitToken(token);
+        _commitToken.SetOldRingState(_self, LocalOldRingState(now));
+        _commitToken.HopCount++;
+        effects.LogEvent(new TotemLogEvent.Committing(token.Ring, token.Members, _proposedMembers));
         EnterCommit(now, effects);
     }
 
     /// <summary>Returns true if the commit token has exactly the members and incarnations that this node proposes, and the clique rule yields that membership from the token's connectivity matrix.</summary>
-    private bool IsAcceptable(CommitToken token)
+    private bool IsCommitTokenAcceptable(CommitToken token)
     {
-        if (token.Members != _proposal) return false;
-        _matrix.Clear();
+        if (token.Members != _proposedMembers) return false;
+        _connectivityMatrix.Clear();
         foreach (var left in token.Members)
         {
-            if (left != _self && token.Incarnation(left) != _peers[left].Incarnation) return false;
+            if (left != _self && token.GetIncarnation(left) != _peers[left].Incarnation) return false;
             foreach (var right in token.Members)
             {
-                if (left < right && token.Hears(left).Contains(right) && token.Hears(right).Contains(left)) _matrix.Connect(left, right);
+                if (left < right && token.GetConnectivityRow(left).Contains(right) && token.GetConnectivityRow(right).Contains(left)) _connectivityMatrix.Connect(left, right);
             }
         }
 
-        return _cliques.MembershipOf(_self, token.Members, _matrix) == token.Members;
+        return _cliqueFinder.FindMembershipOf(_self, token.Members, _connectivityMatrix) == token.Members;
     }
 
-    private void CopyCommit(CommitToken token)
+    private void CopyCommitToken(CommitToken token)
     {
-        _predecessorTable = token.SenderTable;
-        _commit.Begin(token.Ring);
-        _commit.Visits = token.Visits;
+        _predecessorTable = token.SenderNodeTable;
+        _commitToken.ResetForRing(token.Ring);
+        _commitToken.HopCount = token.HopCount;
         foreach (var member in token.Members)
         {
-            _commit.AddMember(member, token.Incarnation(member), token.Epoch(member), token.Hears(member));
-            _commit.SetState(member, token.State(member));
+            _commitToken.AddMember(member, token.GetIncarnation(member), token.GetGatherEpoch(member), token.GetConnectivityRow(member));
+            _commitToken.SetOldRingState(member, token.GetOldRingState(member));
         }
     }
 
     /// <summary>Handles the commit token's second rotation, in which it carries every member's state, and enters Recovery.</summary>
     private void OnCommitWhileCommitting(Instant now, ITotemEffects effects)
     {
-        if (_receivedCommit.Ring != _commit.Ring || _receivedCommit.Members != _commit.Members || !_receivedCommit.IsFilled) return;
-        CopyCommit(_receivedCommit);
-        _commit.Visits++;
+        if (_receivedCommit.Ring != _commitToken.Ring || _receivedCommit.Members != _commitToken.Members || !_receivedCommit.HasAllMemberStates) return;
+        CopyCommitToken(_receivedCommit);
+        _commitToken.HopCount++;
         EnterRecovery(now, effects);
-        ForwardCommit(now, effects);
+        ForwardCommitToken(now, effects);
     }
 
     /// <summary>On the representative, creates the ring's first regular token, exactly once, after the commit token has completed two rotations.</summary>
     private void OnCommitWhileRecovering(Instant now, ITotemEffects effects)
     {
-        var isDone = _receivedCommit.Ring == _commit.Ring && _receivedCommit.Visits == 2 * _commit.Members.Count;
-        if (!isDone || _commit.Members.First != _self || _hasOriginatedToken) return;
+        var isDone = _receivedCommit.Ring == _commitToken.Ring && _receivedCommit.HopCount == 2 * _commitToken.Members.Count;
+        if (!isDone || _commitToken.Members.FirstPosition != _self || _hasOriginatedToken) return;
         _hasOriginatedToken = true;
         CreateFirstToken();
         _timers.Cancel(TotemTimer.TokenRetransmit);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
+        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
         ProcessTokenVisit(now, effects);
     }
 
     private void CreateFirstToken()
     {
-        _token.Ring = _commit.Ring;
+        _token.Ring = _commitToken.Ring;
         _token.TokenSeq = 1;
         _tokenSeq = 1;
         _token.Seq = _token.Aru = Seq.None;
         _token.AruNode = default;
-        _token.FlowBytes = _token.BacklogBytes = 0;
+        _token.BytesSentLastRotation = _token.BacklogBytes = 0;
         _token.RecoveringNode = default;
         _token.LastSender = _options.Self;
         _token.IdleRotations = 0;
-        _token.HeldOut = _token.HeldOutSoFar = HeldOutByMembers();
-        _token.ClearRequests();
+        _token.ExcludedNodes = _token.NodesExcludedThisRotation = GetNodesExcludedByMembers();
+        _token.ClearRetransmitRequests();
     }
 }

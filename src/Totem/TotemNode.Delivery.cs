@@ -8,9 +8,9 @@ public sealed partial class TotemNode
     private MessageReassembly[] _reassembly;
 
     private MessageReassembly NewReassembly() =>
-        new(Math.Max(_options.MessageBytesMax, TotemOptions.EssentialBytesMax) + TotemOptions.HeaderBytesMax);
+        new(Math.Max(_options.MessageBytesMax, TotemOptions.StateExchangeBytesMax) + TotemOptions.HeaderBytesMax);
 
-    private void OnData(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
+    private void OnDataFrame(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         if (!DataFrame.TryRead(packet, out var frame) || !_nodes.TryGetPosition(frame.Sender, out var sender))
         {
@@ -35,36 +35,36 @@ public sealed partial class TotemNode
         if (ring == _ring && State is TotemState.Operational or TotemState.Gather)
         {
             if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
-            if (!_members.Contains(peer) || !_members.Contains(sender) || !Store(_window, frame)) return;
+            if (!_members.Contains(peer) || !_members.Contains(sender) || !StoreFrame(_window, frame)) return;
             if (State != TotemState.Operational) return;
             OnTokenProgress(frame.Seq);
-            DeliverReady(effects);
+            DeliverReadyFrames(effects);
             return;
         }
 
         // Other members may install the new ring first and start ordering messages on it. Their frames are stored until this node installs it too.
-        if (State == TotemState.Recovery && ring == _commit.Ring && _commit.Members.Contains(peer) && _commit.Members.Contains(sender))
+        if (State == TotemState.Recovery && ring == _commitToken.Ring && _commitToken.Members.Contains(peer) && _commitToken.Members.Contains(sender))
         {
             if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
-            if (!Store(_newRingWindow, frame)) return;
+            if (!StoreFrame(_newRingWindow, frame)) return;
             OnTokenProgress(frame.Seq);
             if (frame.IsEncapsulated) StoreRecoveredFrame(frame);
             return;
         }
 
-        Counters.FramesForeign++;
+        Counters.FramesFromOtherRings++;
     }
 
     /// <summary>Detects and logs a frame whose sequence number no correct member can have assigned: this node holds the token and the number exceeds the token's, or the first token does not exist yet.</summary>
     private bool RejectIfSequencedWithoutToken(int peer, Seq seq, ITotemEffects effects)
     {
-        var isBeforeFirst = State == TotemState.Recovery && _commit.Members.First == _self && !_hasOriginatedToken;
-        if (!isBeforeFirst && (!_isHolding || seq <= _token.Seq)) return false;
+        var isBeforeFirst = State == TotemState.Recovery && _commitToken.Members.FirstPosition == _self && !_hasOriginatedToken;
+        if (!isBeforeFirst && (!_isHoldingToken || seq <= _token.Seq)) return false;
         ReportMalformed(peer, "frame was sequenced without the token", effects);
         return true;
     }
 
-    private bool Store(MessageWindow window, in DataFrame frame)
+    private bool StoreFrame(MessageWindow window, in DataFrame frame)
     {
         if (!window.TryAdd(frame.Seq, frame.Bytes))
         {
@@ -79,34 +79,34 @@ public sealed partial class TotemNode
     /// <summary>Cancels token retransmission if a frame was sequenced after this node forwarded the token, which proves that the successor received it.</summary>
     private void OnTokenProgress(Seq seq)
     {
-        if (seq > _previousSeq && !_isHolding) _timers.Cancel(TotemTimer.TokenRetransmit);
+        if (seq > _previousSeq && !_isHoldingToken) _timers.Cancel(TotemTimer.TokenRetransmit);
     }
 
     /// <summary>Delivers frames in the regular view in sequence order. Stops at the first gap and at the first safe frame that is not yet stable.</summary>
-    private void DeliverReady(ITotemEffects effects)
+    private void DeliverReadyFrames(ITotemEffects effects)
     {
-        while (_window.Delivered < _window.Aru)
+        while (_window.DeliveredSeq < _window.Aru)
         {
-            var seq = _window.Delivered.Next;
+            var seq = _window.DeliveredSeq.Next;
             var frame = DataFrame.FromValidated(_window[seq]);
-            if (frame.IsSafe && seq > _window.Stable) break;
+            if (frame.IsSafe && seq > _window.StableSeq) break;
             _window.MarkDelivered(seq);
             DeliverFrame(frame, effects);
         }
 
-        _window.Release(_window.Stable);
+        _window.ReleaseStableFrames(_window.StableSeq);
     }
 
     private void DeliverFrame(in DataFrame frame, ITotemEffects effects)
     {
         if (frame.IsEncapsulated) return;
-        var sender = _nodes.Position(frame.Sender);
-        var pieces = new PieceReader(frame.Body);
+        var sender = _nodes.GetPosition(frame.Sender);
+        var pieces = new MessagePieceReader(frame.Body);
         for (var index = 0; pieces.TryNext(out var piece); index++)
         {
-            var counter = frame.FirstCounter + (ulong)index;
-            if (!piece.IsWhole && !_reassembly[sender].Add(counter, piece)) continue;
-            var payload = piece.IsWhole ? piece.Payload : _reassembly[sender].Message;
+            var counter = frame.FirstMessageCounter + (ulong)index;
+            if (!piece.IsWhole && !_reassembly[sender].AddFragment(counter, piece)) continue;
+            var payload = piece.IsWhole ? piece.Payload : _reassembly[sender].CompletedMessage;
             var delivery = new Delivery(
                 frame.Ring, frame.Seq, index, frame.Sender, _memberIncarnations[sender], counter, piece.Level, piece.Service);
             if (sender == _self) RecordOwnDelivery(counter);

@@ -8,15 +8,15 @@ public sealed partial class TotemNode
     private JoinMessage _localJoin;
     private JoinMessage _receivedJoin;
     private JoinState[] _joins;
-    private readonly ConnectivityMatrix _matrix = new();
+    private readonly ConnectivityMatrix _connectivityMatrix = new();
     private uint _gatherEpoch;
     private uint _rowVersion;
-    private NodeSet _row;
-    private NodeSet _proposal;
+    private NodeSet _localConnectivityRow;
+    private NodeSet _proposedMembers;
     private Instant _startedAt;
     private Instant _proposedSince;
     private Instant _joinSentAt;
-    private int _consensusTimeouts;
+    private int _consensusTimeoutCount;
 
     /// <summary>The latest Join received from a peer in the current Gather state.</summary>
     private struct JoinState
@@ -29,7 +29,7 @@ public sealed partial class TotemNode
     private void EnterGather(Instant now, GatherReason reason, int? cause, ITotemEffects effects)
     {
         BeginGather(now, reason, cause, effects);
-        Propose(now, true, effects);
+        ProposeMembership(now, true, effects);
     }
 
     /// <summary>Enters Gather because of a Join, and applies that Join before making a proposal. Otherwise the first proposal would lack the Join's sender.</summary>
@@ -41,49 +41,49 @@ public sealed partial class TotemNode
 
     private void BeginGather(Instant now, GatherReason reason, int? cause, ITotemEffects effects)
     {
-        Counters.Gathers++;
+        Counters.GatherCount++;
         _isMerging = reason == GatherReason.Merge;
         effects.LogEvent(new TotemLogEvent.Gathering(reason, cause is { } position ? _nodes[position] : null, _ring, now - _lastTokenAt));
-        HoldOutMemberFailingToReceive(now, effects);
-        StopHolding();
+        ExcludeMemberFailingToReceive(now, effects);
+        StopHoldingToken();
         foreach (var timer in TokenTimers) _timers.Cancel(timer);
         _newRingWindow.Clear();
         _recoveryQueue.Clear();
         _tokenPacketLength = 0;
         ChangeState(TotemState.Gather, effects);
         _gatherEpoch++;
-        _consensusTimeouts = 0;
+        _consensusTimeoutCount = 0;
         Array.Clear(_joins);
-        _localJoin.ClearRows();
-        _proposal = NodeSet.Empty;
-        _timers.Arm(TotemTimer.Consensus, now + _options.Consensus);
+        _localJoin.ClearConnectivityRows();
+        _proposedMembers = NodeSet.Empty;
+        _timers.Arm(TotemTimer.Consensus, now + _options.ConsensusTimeout);
         if (reason is GatherReason.TokenLost or GatherReason.MemberLost or GatherReason.CommitLost or GatherReason.RecoveryLost) effects.Suspect();
     }
 
     /// <summary>Resends this node's proposal in a new epoch after rejecting a commit token that was based on its outdated Join. The collected rows are kept, because discarding them would reproduce the outdated proposal and livelock.</summary>
     private void ResendProposal(Instant now, ITotemEffects effects)
     {
-        Counters.Gathers++;
+        Counters.GatherCount++;
         effects.LogEvent(new TotemLogEvent.Gathering(GatherReason.CommitRefused, null, _ring, now - _lastTokenAt));
         _gatherEpoch++;
-        Propose(now, true, effects);
+        ProposeMembership(now, true, effects);
     }
 
     private static readonly TotemTimer[] TokenTimers =
         [TotemTimer.TokenLoss, TotemTimer.TokenRetransmit, TotemTimer.HoldCancel, TotemTimer.Settle, TotemTimer.Announce];
 
     /// <summary>How long a starting node waits for all configured nodes before it forms a smaller first ring (deviation D17).</summary>
-    private TimeSpan StartGrace => _options.LinkDown;
+    private TimeSpan StartupGracePeriod => _options.LinkDownTimeout;
 
     private void OnJoin(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
-        if (!_receivedJoin.TryRead(packet) || _receivedJoin.RingSequenceMax > RingSequenceLimit || !_receivedJoin.Proposal.Contains(peer))
+        if (!_receivedJoin.TryRead(packet) || _receivedJoin.HighestRingSequence > RingSequenceLimit || !_receivedJoin.ProposedMembers.Contains(peer))
         {
             ReportMalformed(peer, "join", effects);
             return;
         }
 
-        ObserveRingSequence(_receivedJoin.RingSequenceMax, effects);
+        ObserveRingSequence(_receivedJoin.HighestRingSequence, effects);
         switch (State)
         {
             case TotemState.Operational: OnJoinWhileOperational(now, peer, effects); break;
@@ -99,7 +99,7 @@ public sealed partial class TotemNode
     {
         if (_members.Contains(peer) && _memberIncarnations[peer] == _peers[peer].Incarnation)
         {
-            if (_receivedJoin.Epoch <= _memberEpochs[peer]) return;
+            if (_receivedJoin.GatherEpoch <= _memberEpochs[peer]) return;
             EnterGatherWithJoin(now, GatherReason.JoinFromMember, peer, effects);
             return;
         }
@@ -112,68 +112,68 @@ public sealed partial class TotemNode
     private void OnJoinWhileForming(Instant now, int peer, ITotemEffects effects)
     {
         // Ignore a Join that was sent before its sender agreed to the forming ring.
-        if (!_commit.Members.Contains(peer) || _receivedJoin.Epoch <= _commit.Epoch(peer)) return;
+        if (!_commitToken.Members.Contains(peer) || _receivedJoin.GatherEpoch <= _commitToken.GetGatherEpoch(peer)) return;
         EnterGatherWithJoin(now, GatherReason.JoinFromMember, peer, effects);
     }
 
     private void ApplyJoin(Instant now, int peer, ITotemEffects effects)
     {
         // Ignore a Join that was reordered over a slower link, because it would restore a proposal that its sender has withdrawn.
-        if (_joins[peer].IsKnown && _receivedJoin.Epoch < _joins[peer].Epoch) return;
+        if (_joins[peer].IsKnown && _receivedJoin.GatherEpoch < _joins[peer].Epoch) return;
         _peers[peer].IsGathering = true;
-        _peers[peer].IsSilent = false;
-        _joins[peer] = new JoinState { IsKnown = true, Epoch = _receivedJoin.Epoch, Proposal = _receivedJoin.ProposesUnknownNodes ? NodeSet.Empty : _receivedJoin.Proposal };
-        _peers[peer].MissingNodes = _nodes.All - _receivedJoin.SharedNodes;
-        _peersMissingNodes = _peers[peer].MissingNodes.IsEmpty ? _peersMissingNodes.Without(peer) : _peersMissingNodes.With(peer);
+        _peers[peer].MissedJoinTimeout = false;
+        _joins[peer] = new JoinState { IsKnown = true, Epoch = _receivedJoin.GatherEpoch, Proposal = _receivedJoin.ProposesUnknownNodes ? NodeSet.Empty : _receivedJoin.ProposedMembers };
+        _peers[peer].NodesMissingFromTable = _nodes.All - _receivedJoin.SharedNodes;
+        _peersMissingNodes = _peers[peer].NodesMissingFromTable.IsEmpty ? _peersMissingNodes.Without(peer) : _peersMissingNodes.With(peer);
         var hasChanged = false;
-        foreach (var origin in _receivedJoin.Rows)
+        foreach (var origin in _receivedJoin.NodesWithConnectivityRow)
         {
-            if (origin == _self || !IsNewer(origin, _receivedJoin.Row(origin), origin == peer)) continue;
-            _localJoin.SetRow(origin, MergeRow(origin, _receivedJoin.Row(origin)));
+            if (origin == _self || !IsNewerConnectivityRow(origin, _receivedJoin.GetConnectivityRow(origin), origin == peer)) continue;
+            _localJoin.SetConnectivityRow(origin, MergeConnectivityRow(origin, _receivedJoin.GetConnectivityRow(origin)));
 
             // All proposed members receive each other's rows directly. A row from any other node may be known only here, so forward it.
-            hasChanged |= !_proposal.Contains(origin);
+            hasChanged |= !_proposedMembers.Contains(origin);
         }
 
-        Propose(now, hasChanged, effects);
+        ProposeMembership(now, hasChanged, effects);
     }
 
     /// <summary>Returns true if a received row supersedes the stored one. Within an incarnation the higher version wins. If two incarnations of an unreachable node conflict, the stored one wins
     /// unless the row comes from that node itself. Otherwise two peers that know different incarnations would overwrite each other forever.</summary>
-    private bool IsNewer(int origin, ConnectivityRow row, bool isFirstHand)
+    private bool IsNewerConnectivityRow(int origin, ConnectivityRow row, bool isFirstHand)
     {
         if (_peers[origin].Incarnation != 0 && _peers[origin].IsReachable && row.Incarnation != _peers[origin].Incarnation) return false;
-        if (!_localJoin.Rows.Contains(origin)) return true;
-        var known = _localJoin.Row(origin);
-        return known.Incarnation == row.Incarnation ? row.Version > known.Version || (row.Version == known.Version && !known.Hears.Contains(row.Hears)) : isFirstHand;
+        if (!_localJoin.NodesWithConnectivityRow.Contains(origin)) return true;
+        var known = _localJoin.GetConnectivityRow(origin);
+        return known.Incarnation == row.Incarnation ? row.Version > known.Version || (row.Version == known.Version && !known.ReachableNodes.Contains(row.ReachableNodes)) : isFirstHand;
     }
 
     /// <summary>Merges a row with the stored copy of the same version. Each forwarding node omits the nodes missing from its table, so only the union of the copies is complete.</summary>
-    private ConnectivityRow MergeRow(int origin, ConnectivityRow row)
+    private ConnectivityRow MergeConnectivityRow(int origin, ConnectivityRow row)
     {
-        var known = _localJoin.Row(origin);
-        var isSame = _localJoin.Rows.Contains(origin) && known.Incarnation == row.Incarnation && known.Version == row.Version;
-        return isSame ? row with { Hears = row.Hears | known.Hears } : row;
+        var known = _localJoin.GetConnectivityRow(origin);
+        var isSame = _localJoin.NodesWithConnectivityRow.Contains(origin) && known.Incarnation == row.Incarnation && known.Version == row.Version;
+        return isSame ? row with { ReachableNodes = row.ReachableNodes | known.ReachableNodes } : row;
     }
 
     /// <summary>Recomputes the proposed membership, sends a Join if the proposal or this node's row changed, and checks for consensus.</summary>
-    private void Propose(Instant now, bool hasChanged, ITotemEffects effects)
+    private void ProposeMembership(Instant now, bool hasChanged, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
-        var row = LocalRow(now);
-        if (row != _row)
+        var row = GetLocalConnectivityRow(now);
+        if (row != _localConnectivityRow)
         {
-            _row = row;
+            _localConnectivityRow = row;
             _rowVersion++;
             hasChanged = true;
         }
 
-        _localJoin.SetRow(_self, new ConnectivityRow(_incarnation, _rowVersion, _row));
-        FillMatrix();
-        var proposal = _cliques.MembershipOf(_self, Candidates(), _matrix);
-        if (proposal != _proposal)
+        _localJoin.SetConnectivityRow(_self, new ConnectivityRow(_incarnation, _rowVersion, _localConnectivityRow));
+        FillConnectivityMatrix();
+        var proposal = _cliqueFinder.FindMembershipOf(_self, GetMembershipCandidates(), _connectivityMatrix);
+        if (proposal != _proposedMembers)
         {
-            _proposal = proposal;
+            _proposedMembers = proposal;
             _proposedSince = now;
             hasChanged = true;
         }
@@ -185,21 +185,21 @@ public sealed partial class TotemNode
     /// <summary>Sends a Join as soon as the minimum spacing allows. Joins trigger further Joins, so without the spacing a disagreement would cause a packet storm.</summary>
     private void SendJoinSoon(Instant now, ITotemEffects effects)
     {
-        var earliest = _joinSentAt + JoinSpacing;
+        var earliest = _joinSentAt + MinJoinInterval;
         if (now >= earliest) SendJoin(now, effects);
-        else if (_timers.Due(TotemTimer.Join) > earliest) _timers.Arm(TotemTimer.Join, earliest);
+        else if (_timers.GetDeadline(TotemTimer.Join) > earliest) _timers.Arm(TotemTimer.Join, earliest);
     }
 
-    private static readonly TimeSpan JoinSpacing = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinJoinInterval = TimeSpan.FromMilliseconds(1);
 
     /// <summary>Returns this node's connectivity row: the nodes with which it is willing to form a ring.</summary>
-    private NodeSet LocalRow(Instant now)
+    private NodeSet GetLocalConnectivityRow(Instant now)
     {
-        var row = NodeSet.Of(_self);
+        var row = NodeSet.FromPosition(_self);
         for (var i = 0; i < _peers.Length; i++)
         {
             var peer = _peers[i];
-            if (i != _self && peer.IsReachable && !peer.HasLeft && !peer.IsSilent && !peer.IsFailed && !IsHeldOut(now, i)) row = row.With(i);
+            if (i != _self && peer.IsReachable && !peer.HasLeft && !peer.MissedJoinTimeout && !peer.IsFailed && !IsNodeExcluded(now, i)) row = row.With(i);
         }
 
         return row;
@@ -207,26 +207,26 @@ public sealed partial class TotemNode
 
     /// <summary>Returns the nodes that the clique rule considers: this node, every node with a row in a Join, and the members of the old ring that have not moved to a later ring.</summary>
     /// <remarks>Nodes of other rings that have sent no Join are omitted. They may never join, so their cliques must not decide which nodes are excluded here.</remarks>
-    private NodeSet Candidates()
+    private NodeSet GetMembershipCandidates()
     {
-        var candidates = NodeSet.Of(_self) | _localJoin.Rows;
-        foreach (var member in _members & _row)
+        var candidates = NodeSet.FromPosition(_self) | _localJoin.NodesWithConnectivityRow;
+        foreach (var member in _members & _localConnectivityRow)
         {
-            if (_peers[member].Ring.Sequence <= _ring.Sequence) candidates = candidates.With(member);
+            if (_peers[member].AnnouncedRing.Sequence <= _ring.Sequence) candidates = candidates.With(member);
         }
 
         return candidates;
     }
 
-    private void FillMatrix()
+    private void FillConnectivityMatrix()
     {
-        _matrix.Clear();
-        var candidates = Candidates();
+        _connectivityMatrix.Clear();
+        var candidates = GetMembershipCandidates();
         foreach (var left in candidates)
         {
             foreach (var right in candidates)
             {
-                if (left < right && HasContact(left, right) && HasContact(right, left)) _matrix.Connect(left, right);
+                if (left < right && HasContact(left, right) && HasContact(right, left)) _connectivityMatrix.Connect(left, right);
             }
         }
     }
@@ -234,22 +234,22 @@ public sealed partial class TotemNode
     /// <summary>Returns true if one node has contact with another, according to its Join or else its heartbeats. Without either, it is assumed to have contact with the members of its ring.</summary>
     private bool HasContact(int from, int to)
     {
-        if (_localJoin.Rows.Contains(from)) return _localJoin.Row(from).Hears.Contains(to);
+        if (_localJoin.NodesWithConnectivityRow.Contains(from)) return _localJoin.GetConnectivityRow(from).ReachableNodes.Contains(to);
         if (to == _self) return true;
-        return _peers[from].IsReachable && _peers[from].Hears is { } hears ? hears.Contains(to) : RingOf(from).Contains(to);
+        return _peers[from].IsReachable && _peers[from].ReachableNodes is { } hears ? hears.Contains(to) : GetRingMembersOf(from).Contains(to);
     }
 
     private void SendJoin(Instant now, ITotemEffects effects)
     {
-        _localJoin.Epoch = _gatherEpoch;
-        _localJoin.Ring = _ring;
-        _localJoin.RingSequenceMax = _ringSequenceMax;
-        _localJoin.Proposal = _proposal;
+        _localJoin.GatherEpoch = _gatherEpoch;
+        _localJoin.LastInstalledRing = _ring;
+        _localJoin.HighestRingSequence = _ringSequenceMax;
+        _localJoin.ProposedMembers = _proposedMembers;
         var length = _localJoin.Write(_packet);
         effects.Send(ReachablePeers(), _packet.AsSpan(0, length));
         effects.Flush();
         _joinSentAt = now;
-        _timers.Arm(TotemTimer.Join, now + _options.Join);
+        _timers.Arm(TotemTimer.Join, now + _options.JoinRetransmitInterval);
     }
 
     private NodeSet ReachablePeers()
@@ -273,40 +273,40 @@ public sealed partial class TotemNode
     private void CheckConsensus(Instant now, ITotemEffects effects)
     {
         // A leaving node still forms a ring so that its accepted messages get ordered, but it does not form a singleton ring.
-        if (HasSentLeave || (_isLeaving && _proposal.Count == 1) || !MayFormNow(now)) return;
-        foreach (var member in _proposal)
+        if (HasSentLeave || (_isLeaving && _proposedMembers.Count == 1) || !MayFormRingNow(now)) return;
+        foreach (var member in _proposedMembers)
         {
-            if (member != _self && !Agrees(member)) return;
+            if (member != _self && !AgreesWithProposal(member)) return;
         }
 
-        if (_proposal.First != _self) return;
+        if (_proposedMembers.FirstPosition != _self) return;
         var sequence = _ringSequenceMax + RingSequenceStep;
-        if (sequence > _reservedUpTo)
+        if (sequence > _reservedRingSequence)
         {
             // The reservation is exhausted, because a node with a much higher ring sequence number joined. OnReserved retries once the new one is durable.
-            EnsureReserved(effects);
+            EnsureRingSequenceReserved(effects);
             return;
         }
 
         var ring = new RingId(_options.Self, sequence, _incarnation);
-        effects.LogEvent(new TotemLogEvent.Consensus(ring, _proposal));
-        if (_proposal.Count == 1) FormSingletonRing(now, ring, effects);
-        else SendFirstCommit(now, ring, effects);
+        effects.LogEvent(new TotemLogEvent.ConsensusReached(ring, _proposedMembers));
+        if (_proposedMembers.Count == 1) FormSingletonRing(now, ring, effects);
+        else SendFirstCommitToken(now, ring, effects);
     }
 
     /// <summary>The increment between ring sequence numbers. The paper uses 4 to leave ids for transitional configurations.</summary>
     private const ulong RingSequenceStep = 4;
 
-    private bool Agrees(int member) => _joins[member].IsKnown && _joins[member].Proposal == _proposal && _peers[member].IsReachable;
+    private bool AgreesWithProposal(int member) => _joins[member].IsKnown && _joins[member].Proposal == _proposedMembers && _peers[member].IsReachable;
 
-    private bool MayFormNow(Instant now)
+    private bool MayFormRingNow(Instant now)
     {
         // Delay the exclusion of a node with two-way contact until the proposal has been stable for a while: its Join or new rows may be in flight.
-        if (!(PeersWithMutualContact() - _proposal).IsEmpty && now < _proposedSince + ExclusionDelay) return false;
-        if (_ring != RingId.None || _proposal == _nodes.All || now - _startedAt >= StartGrace) return true;
-        foreach (var member in _proposal)
+        if (!(PeersWithMutualContact() - _proposedMembers).IsEmpty && now < _proposedSince + ExclusionDelay) return false;
+        if (_ring != RingId.None || _proposedMembers == _nodes.All || now - _startedAt >= StartupGracePeriod) return true;
+        foreach (var member in _proposedMembers)
         {
-            if (member != _self && _peers[member].Ring != RingId.None && Agrees(member)) return true;
+            if (member != _self && _peers[member].AnnouncedRing != RingId.None && AgreesWithProposal(member)) return true;
         }
 
         return false;
@@ -315,7 +315,7 @@ public sealed partial class TotemNode
     private NodeSet PeersWithMutualContact()
     {
         var set = NodeSet.Empty;
-        foreach (var position in _row)
+        foreach (var position in _localConnectivityRow)
         {
             if (position != _self && HasContact(position, _self)) set = set.With(position);
         }
@@ -323,37 +323,37 @@ public sealed partial class TotemNode
         return set;
     }
 
-    private TimeSpan ExclusionDelay => _options.Join * 3;
+    private TimeSpan ExclusionDelay => _options.JoinRetransmitInterval * 3;
 
     /// <summary>Discards a peer's Join and row, because the peer has announced an installed ring and is no longer gathering.</summary>
     private void DiscardJoin(Instant now, int peer, ITotemEffects effects)
     {
         _joins[peer] = default;
-        _localJoin.RemoveRow(peer);
-        Propose(now, false, effects);
+        _localJoin.RemoveConnectivityRow(peer);
+        ProposeMembership(now, false, effects);
     }
 
     /// <summary>Handles the consensus timeout. A node that sent no Join is excluded at the first timeout, and a node that keeps disagreeing at the third.</summary>
     private void OnConsensusTimer(Instant now, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
-        _consensusTimeouts++;
+        _consensusTimeoutCount++;
         effects.Suspect();
         var allAgree = true;
-        foreach (var member in _proposal)
+        foreach (var member in _proposedMembers)
         {
-            if (member == _self || Agrees(member)) continue;
+            if (member == _self || AgreesWithProposal(member)) continue;
             allAgree = false;
-            if (_joins[member].IsKnown && _consensusTimeouts < ConsensusTimeoutsMax) continue;
+            if (_joins[member].IsKnown && _consensusTimeoutCount < ConsensusTimeoutsMax) continue;
             if (_joins[member].IsKnown) _peers[member].IsFailed = true;
-            else _peers[member].IsSilent = true;
+            else _peers[member].MissedJoinTimeout = true;
         }
 
         // If all members agree but no commit token has arrived by the second timeout, the representative has failed.
-        if (allAgree && _proposal.First != _self && _consensusTimeouts >= 2) _peers[_proposal.First].IsFailed = true;
-        _timers.Arm(TotemTimer.Consensus, now + _options.Consensus);
+        if (allAgree && _proposedMembers.FirstPosition != _self && _consensusTimeoutCount >= 2) _peers[_proposedMembers.FirstPosition].IsFailed = true;
+        _timers.Arm(TotemTimer.Consensus, now + _options.ConsensusTimeout);
         effects.LogEvent(new TotemLogEvent.Gathering(GatherReason.ConsensusTimeout, null, _ring, now - _lastTokenAt));
-        Propose(now, true, effects);
+        ProposeMembership(now, true, effects);
     }
 
     private const int ConsensusTimeoutsMax = 3;

@@ -5,28 +5,28 @@ namespace Membership.Totem;
 // Token holding (deviation D5). The last sender holds the token while the ring is idle, and briefly after sending ("lingering"). Other nodes request it with HoldCancel.
 public sealed partial class TotemNode
 {
-    private static readonly TimeSpan LingerIdle = TimeSpan.FromMicroseconds(500);
-    private static readonly TimeSpan LingerMax = TimeSpan.FromMilliseconds(3);
+    private static readonly TimeSpan TokenLingerIdleTimeout = TimeSpan.FromMicroseconds(500);
+    private static readonly TimeSpan TokenLingerMax = TimeSpan.FromMilliseconds(3);
 
-    private bool _isHolding;
+    private bool _isHoldingToken;
     private Instant _lingerEnd;
     private int _lingerBytes;
     private bool _hasRequestedToken;
     private bool _isTokenRequested;   // another node has requested the token since its last visit
     private bool _blocksSafeDelivery;   // other members need the token to deliver a safe message and everything after it
-    private ulong _lastAwaited;    // counters of the last local message that any node (here) or another node (below) waits for
-    private ulong _lastAwaitedElsewhere;
+    private ulong _lastAwaitedCounter;    // counters of the last local message that any node (here) or another node (below) waits for
+    private ulong _lastRemotelyAwaitedCounter;
 
     /// <summary>Returns true if this node should briefly keep the token. It sent the ring's last message and one quiet rotation followed, so it will probably send the next one, which can then be ordered without delay.</summary>
-    private bool MayLinger() =>
-        State == TotemState.Operational && _queue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
-        && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafe() || IsUndeliveredAwaitedOnlyLocally());
+    private bool MayKeepTokenBriefly() =>
+        State == TotemState.Operational && _sendQueue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
+        && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafeMessage() || IsUndeliveredAwaitedOnlyLocally());
 
     /// <summary>Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.</summary>
     private bool IsUndeliveredAwaitedOnlyLocally()
     {
-        if (_window.Stable < _token.Seq || _lastAwaitedElsewhere > _deliveredCounter) return false;
-        for (var seq = _window.Delivered.Next; seq <= _window.Aru; seq = seq.Next)
+        if (_window.StableSeq < _token.Seq || _lastRemotelyAwaitedCounter > _deliveredCounter) return false;
+        for (var seq = _window.DeliveredSeq.Next; seq <= _window.Aru; seq = seq.Next)
         {
             if (DataFrame.FromValidated(_window[seq]).Sender != _options.Self) return false;
         }
@@ -35,45 +35,45 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Returns true if sending can be deferred because no node waits for the queued messages and the token is lingering here. They are sent with the next message or before the token leaves.</summary>
-    private bool MayDeferSend() => _isHolding && _timers.IsArmed(TotemTimer.Linger) && _queue.HeadCounter > _lastAwaited;
+    private bool MayDeferSend() => _isHoldingToken && _timers.IsArmed(TotemTimer.Linger) && _sendQueue.FirstMessageCounter > _lastAwaitedCounter;
 
     private void HoldToken(Instant now, Instant until)
     {
-        _isHolding = true;
-        _blocksSafeDelivery = HasUndeliveredSafe();
+        _isHoldingToken = true;
+        _blocksSafeDelivery = HasUndeliveredSafeMessage();
         _lingerEnd = default;
         _lingerBytes = 0;
         _timers.Cancel(TotemTimer.TokenRetransmit);
-        if (IsSingleton)
+        if (IsSingletonRing)
         {
             _timers.Cancel(TotemTimer.TokenLoss);
-            _timers.Arm(TotemTimer.Hold, now + HoldTime);
+            _timers.Arm(TotemTimer.Hold, now + IdleTokenHoldTime);
             return;
         }
 
         _timers.Arm(TotemTimer.Hold, until);
-        _timers.Arm(TotemTimer.TokenLoss, until + _options.Token);
+        _timers.Arm(TotemTimer.TokenLoss, until + _options.TokenTimeout);
     }
 
     /// <summary>Orders the queued messages immediately with the held token. A sole sender then briefly keeps the token for its next message.</summary>
     private void SendWithHeldToken(Instant now, bool mayLinger, ITotemEffects effects)
     {
-        if (IsSingleton)
+        if (IsSingletonRing)
         {
             OrderInSingletonRing(effects);
             return;
         }
 
         var tail = Seq.None;
-        var budget = Math.Min(_options.VisitBytes, _options.WindowBytes / 2) - _lingerBytes;
-        if (MaySendNew()) _lingerBytes += SendNew(budget, ref tail, effects);
-        if (tail != Seq.None) SendTail(tail, effects);
+        var budget = Math.Min(_options.BytesPerTokenVisitMax, _options.FlowControlWindowBytes / 2) - _lingerBytes;
+        if (MaySendNewFrames()) _lingerBytes += SendNewFrames(budget, ref tail, effects);
+        if (tail != Seq.None) SendPostTokenFrames(tail, effects);
         _token.LastSender = _options.Self;
         _token.IdleRotations = 0;
-        if (!mayLinger || !_queue.IsEmpty || _lingerBytes > _options.VisitBytes / 2 || _blocksSafeDelivery || HasUndeliveredSafe()) PassHeldToken(now, effects);
-        else Linger(now);
+        if (!mayLinger || !_sendQueue.IsEmpty || _lingerBytes > _options.BytesPerTokenVisitMax / 2 || _blocksSafeDelivery || HasUndeliveredSafeMessage()) PassHeldToken(now, effects);
+        else KeepTokenBriefly(now);
         effects.Flush();
-        DeliverReady(effects);
+        DeliverReadyFrames(effects);
     }
 
     /// <summary>Orders and delivers all queued messages in a singleton ring, where every message is stable immediately.</summary>
@@ -82,17 +82,17 @@ public sealed partial class TotemNode
         do
         {
             var tail = Seq.None;
-            SendNew(_options.VisitBytes, ref tail, effects);
+            SendNewFrames(_options.BytesPerTokenVisitMax, ref tail, effects);
             UpdateAru(Seq.None);
-            _window.Release(_window.Aru);
-            DeliverReady(effects);
+            _window.ReleaseStableFrames(_window.Aru);
+            DeliverReadyFrames(effects);
         }
-        while (!_queue.IsEmpty);
+        while (!_sendQueue.IsEmpty);
     }
 
-    private bool HasUndeliveredSafe()
+    private bool HasUndeliveredSafeMessage()
     {
-        for (var seq = _window.Delivered.Next; seq <= _window.Aru; seq = seq.Next)
+        for (var seq = _window.DeliveredSeq.Next; seq <= _window.Aru; seq = seq.Next)
         {
             if (DataFrame.FromValidated(_window[seq]).IsSafe) return true;
         }
@@ -100,20 +100,20 @@ public sealed partial class TotemNode
         return false;
     }
 
-    private void Linger(Instant now)
+    private void KeepTokenBriefly(Instant now)
     {
-        if (_lingerEnd == default) _lingerEnd = now + LingerMax;
+        if (_lingerEnd == default) _lingerEnd = now + TokenLingerMax;
         _timers.Cancel(TotemTimer.Hold);
-        var until = now + LingerIdle;
+        var until = now + TokenLingerIdleTimeout;
         _timers.Arm(TotemTimer.Linger, until < _lingerEnd ? until : _lingerEnd);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
+        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
     }
 
     private void ReleaseHeldToken(Instant now, ITotemEffects effects)
     {
-        if (!_isHolding || State != TotemState.Operational) return;
-        if (IsSingleton) ConfirmSingletonRing(now, effects);
-        else if (_queue.IsEmpty) PassHeldToken(now, effects);
+        if (!_isHoldingToken || State != TotemState.Operational) return;
+        if (IsSingletonRing) ConfirmSingletonRing(now, effects);
+        else if (_sendQueue.IsEmpty) PassHeldToken(now, effects);
         else SendWithHeldToken(now, mayLinger: false, effects);
     }
 
@@ -121,22 +121,22 @@ public sealed partial class TotemNode
     private void ConfirmSingletonRing(Instant now, ITotemEffects effects)
     {
         effects.RingConfirmed(_ring, now);
-        _timers.Arm(TotemTimer.Hold, now + HoldTime);
+        _timers.Arm(TotemTimer.Hold, now + IdleTokenHoldTime);
     }
 
     private void PassHeldToken(Instant now, ITotemEffects effects)
     {
-        StopHolding();
-        _token.FlowBytes = _flow.FlowAfter(_token.FlowBytes, _lingerBytes);
-        _token.BacklogBytes = _flow.BacklogAfter(_token.BacklogBytes, _queue.Bytes);
+        StopHoldingToken();
+        _token.BytesSentLastRotation = _flowControl.UpdateRotationBytes(_token.BytesSentLastRotation, _lingerBytes);
+        _token.BacklogBytes = _flowControl.UpdateTokenBacklog(_token.BacklogBytes, _sendQueue.QueuedBytes);
         UpdateAru(Seq.None);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
+        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
         PassToken(now, effects);
     }
 
-    private void StopHolding()
+    private void StopHoldingToken()
     {
-        _isHolding = _isTokenRequested = false;
+        _isHoldingToken = _isTokenRequested = false;
         _timers.Cancel(TotemTimer.Hold);
         _timers.Cancel(TotemTimer.Linger);
     }
@@ -148,7 +148,7 @@ public sealed partial class TotemNode
         else _timers.Arm(TotemTimer.HoldCancel, now + TokenRequestDelay);
     }
 
-    private TimeSpan TokenRequestDelay => _rotation * 2 > TokenRequestDelayMin ? _rotation * 2 : TokenRequestDelayMin;
+    private TimeSpan TokenRequestDelay => _rotationTimeEstimate * 2 > TokenRequestDelayMin ? _rotationTimeEstimate * 2 : TokenRequestDelayMin;
 
     private static readonly TimeSpan TokenRequestDelayMin = TimeSpan.FromMicroseconds(300);
     private static readonly TimeSpan TokenRequestRetry = TimeSpan.FromMilliseconds(10);
@@ -156,11 +156,11 @@ public sealed partial class TotemNode
     /// <summary>Sends HoldCancel to the presumed token holder. Retries go to all members, because the token may have been lost on its way to the holder.</summary>
     private void RequestToken(Instant now, ITotemEffects effects)
     {
-        if (State != TotemState.Operational || _isHolding || _queue.IsEmpty || IsSingleton) return;
+        if (State != TotemState.Operational || _isHoldingToken || _sendQueue.IsEmpty || IsSingletonRing) return;
         Span<byte> packet = stackalloc byte[32];
         var writer = new PacketWriter(packet);
-        writer.Byte((byte)PacketKind.HoldCancel);
-        writer.Ring(_ring);
+        writer.WriteByte((byte)PacketKind.HoldCancel);
+        writer.WriteRingId(_ring);
         var isHolderKnown = _nodes.TryGetPosition(_token.LastSender, out var holder) && _members.Contains(holder) && holder != _self;
         if (isHolderKnown && !_hasRequestedToken) effects.SendTo(holder, packet[..writer.Length]);
         else effects.Send(_members, packet[..writer.Length]);
@@ -173,14 +173,14 @@ public sealed partial class TotemNode
     /// <summary>Retransmits the last forwarded token now, in case it was lost, instead of waiting for the long timeout of an idle ring.</summary>
     private void ExpediteTokenRetransmit(Instant now)
     {
-        if (_timers.IsArmed(TotemTimer.TokenRetransmit) && _timers.Due(TotemTimer.TokenRetransmit) > now + RetransmitStart)
+        if (_timers.IsArmed(TotemTimer.TokenRetransmit) && _timers.GetDeadline(TotemTimer.TokenRetransmit) > now + InitialTokenRetransmitDelay)
             _timers.Arm(TotemTimer.TokenRetransmit, now);
     }
 
     private void OnHoldCancel(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         var reader = new PacketReader(packet);
-        var ring = reader.Ring();
+        var ring = reader.ReadRingId();
         if (!reader.IsComplete)
         {
             ReportMalformed(peer, "hold cancel", effects);
@@ -188,7 +188,7 @@ public sealed partial class TotemNode
         }
 
         if (ring != _ring || State != TotemState.Operational) return;
-        if (!_isHolding)
+        if (!_isHoldingToken)
         {
             _isTokenRequested = true;   // the token may be on its way here; do not hold it when it arrives
             ExpediteTokenRetransmit(now);

@@ -5,7 +5,7 @@ namespace Membership.Totem;
 // Graceful shutdown (deviation D16). The node waits until its accepted messages are ordered and stable, then sends Leave to its peers.
 public sealed partial class TotemNode
 {
-    private const int LeaveRepeats = 3;
+    private const int LeaveMessageRepeatCount = 3;
     private static readonly TimeSpan LeaveRepeatInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LeaveCheckInterval = TimeSpan.FromMilliseconds(2);
 
@@ -18,7 +18,7 @@ public sealed partial class TotemNode
     {
         if (!IsRunning || _isLeaving) return;
         _isLeaving = true;
-        _leaveDeadline = now + _options.Token;
+        _leaveDeadline = now + _options.TokenTimeout;
         _timers.Cancel(TotemTimer.Settle);
         OnLeaveTimer(now, effects);
     }
@@ -26,9 +26,9 @@ public sealed partial class TotemNode
     private void OnLeaveTimer(Instant now, ITotemEffects effects)
     {
         if (!IsRunning) return;
-        if (!HasSentLeave && now < _leaveDeadline && !IsDrained())
+        if (!HasSentLeave && now < _leaveDeadline && !AreOwnMessagesStable())
         {
-            if (_isHolding && State == TotemState.Operational && !IsSingleton) PassHeldToken(now, effects);
+            if (_isHoldingToken && State == TotemState.Operational && !IsSingletonRing) PassHeldToken(now, effects);
             _timers.Arm(TotemTimer.Leave, now + LeaveCheckInterval);
             return;
         }
@@ -36,11 +36,11 @@ public sealed partial class TotemNode
         foreach (var timer in Enum.GetValues<TotemTimer>().SkipLast(1)) _timers.Cancel(timer);
         Span<byte> packet = stackalloc byte[32];
         var writer = new PacketWriter(packet);
-        writer.Byte((byte)PacketKind.Leave);
-        writer.Ring(_ring);
+        writer.WriteByte((byte)PacketKind.Leave);
+        writer.WriteRingId(_ring);
         effects.Send(ReachablePeers(), packet[..writer.Length]);
         effects.Flush();
-        if (++_leavesSent < LeaveRepeats) _timers.Arm(TotemTimer.Leave, now + LeaveRepeatInterval);
+        if (++_leavesSent < LeaveMessageRepeatCount) _timers.Arm(TotemTimer.Leave, now + LeaveRepeatInterval);
         else Stop(effects);
     }
 
@@ -48,25 +48,25 @@ public sealed partial class TotemNode
     private bool HasSentLeave => _leavesSent > 0;
 
     /// <summary>Returns true if every accepted local message has been delivered here and is known to be at every member. Other nodes' messages do not matter.</summary>
-    private bool IsDrained() => _queue.IsEmpty && _deliveredCounter == _counter && _window.Stable >= _lastOwnSeq;
+    private bool AreOwnMessagesStable() => _sendQueue.IsEmpty && _deliveredCounter == _lastMessageCounter && _window.StableSeq >= _lastOwnSeq;
 
     private void Stop(ITotemEffects effects)
     {
         IsRunning = false;
 
         // A message that has a sequence number may still be delivered by other nodes. Only messages that never got one have certainly failed.
-        if (!_queue.IsEmpty)
+        if (!_sendQueue.IsEmpty)
         {
-            for (var counter = _queue.HeadCounter; counter <= _counter; counter++) effects.Failed(counter);
+            for (var counter = _sendQueue.FirstMessageCounter; counter <= _lastMessageCounter; counter++) effects.Failed(counter);
         }
 
         effects.Left();
     }
 
-    private void OnLeave(Instant now, int position, ReadOnlySpan<byte> packet, ITotemEffects effects)
+    private void OnLeaveMessage(Instant now, int position, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         var reader = new PacketReader(packet);
-        reader.Ring();
+        reader.ReadRingId();
         if (!reader.IsComplete)
         {
             ReportMalformed(position, "leave", effects);
@@ -75,6 +75,6 @@ public sealed partial class TotemNode
 
         if (_peers[position].HasLeft) return;
         _peers[position].HasLeft = true;
-        OnPeerLost(now, position, PeerReason.Left, effects);
+        OnPeerLost(now, position, PeerChangeReason.Left, effects);
     }
 }

@@ -8,46 +8,46 @@ public sealed partial class TotemNode
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Handles a change of a peer's state or incarnation, reported by the link layer.</summary>
-    public void OnPeer(Instant now, NodeId node, IncarnationId incarnation, PeerState state, PeerReason reason, ITotemEffects effects)
+    public void OnPeerStateChanged(Instant now, NodeId node, IncarnationId incarnation, PeerState state, PeerChangeReason reason, ITotemEffects effects)
     {
         if (!_nodes.TryGetPosition(node, out var position) || position == _self) return;
         var peer = _peers[position];
         var isReachable = state == PeerState.Reachable;
-        if (isReachable && peer.Incarnation != incarnation.Short) peer.ResetForIncarnation(incarnation.Short);
-        if (peer.Incarnation != incarnation.Short || peer.IsReachable == isReachable) return;
+        if (isReachable && peer.Incarnation != incarnation.ShortId) peer.ResetForIncarnation(incarnation.ShortId);
+        if (peer.Incarnation != incarnation.ShortId || peer.IsReachable == isReachable) return;
         peer.IsReachable = isReachable;
-        if (reason == PeerReason.Reconfigured) peer.MemberSince = Instant.Never; // the membership ends because of a reconfiguration, which is not a flap
+        if (reason == PeerChangeReason.Reconfigured) peer.MemberSince = Instant.Never; // the membership ends because of a reconfiguration, which is not a flap
         _mergeBackoff = TimeSpan.Zero;
-        if (!isReachable) peer.Hears = null;
+        if (!isReachable) peer.ReachableNodes = null;
         if (!IsRunning || HasSentLeave) return;
-        if (isReachable) OnPeerGained(now, position, effects);
+        if (isReachable) OnPeerReachable(now, position, effects);
         else OnPeerLost(now, position, reason, effects);
         CheckInvariants();
     }
 
     /// <summary>Handles a peer's report of the nodes with which it has two-way contact.</summary>
-    public void OnRow(Instant now, NodeId node, IncarnationId incarnation, NodeSet hears, ITotemEffects effects)
+    public void OnConnectivityReport(Instant now, NodeId node, IncarnationId incarnation, NodeSet hears, ITotemEffects effects)
     {
-        if (!_nodes.TryGetPosition(node, out var position) || _peers[position].Incarnation != incarnation.Short) return;
-        if (_peers[position].Hears == hears) return;
-        _peers[position].Hears = hears;
+        if (!_nodes.TryGetPosition(node, out var position) || _peers[position].Incarnation != incarnation.ShortId) return;
+        if (_peers[position].ReachableNodes == hears) return;
+        _peers[position].ReachableNodes = hears;
         _peers[position].IgnoreJoinsUntil = default;
         _mergeBackoff = TimeSpan.Zero;
         if (!IsRunning || HasSentLeave) return;
-        if (State == TotemState.Gather) Propose(now, false, effects);
+        if (State == TotemState.Gather) ProposeMembership(now, false, effects);
         else ReconsiderMerge(now);
     }
 
-    private void OnPeerGained(Instant now, int position, ITotemEffects effects)
+    private void OnPeerReachable(Instant now, int position, ITotemEffects effects)
     {
         switch (State)
         {
             case TotemState.Gather:
                 // The peer may have missed the Joins that were sent before it became reachable.
-                Propose(now, true, effects);
+                ProposeMembership(now, true, effects);
                 break;
             case TotemState.Operational:
-                if (!_members.Contains(position)) SendAnnounce(now, effects);
+                if (!_members.Contains(position)) SendRingAnnouncement(now, effects);
                 ReconsiderMerge(now);
                 break;
             default:
@@ -55,23 +55,23 @@ public sealed partial class TotemNode
         }
     }
 
-    private void OnPeerLost(Instant now, int position, PeerReason reason, ITotemEffects effects)
+    private void OnPeerLost(Instant now, int position, PeerChangeReason reason, ITotemEffects effects)
     {
         var gatherReason = reason switch
         {
-            PeerReason.Restarted => GatherReason.MemberRestarted,
-            PeerReason.Left => GatherReason.MemberLeft,
-            PeerReason.Reconfigured => GatherReason.Reconfigured,
+            PeerChangeReason.Restarted => GatherReason.MemberRestarted,
+            PeerChangeReason.Left => GatherReason.MemberLeft,
+            PeerChangeReason.Reconfigured => GatherReason.Reconfigured,
             _ => GatherReason.MemberLost,
         };
         switch (State)
         {
             case TotemState.Operational when _members.Contains(position) && _memberIncarnations[position] == _peers[position].Incarnation:
-            case TotemState.Commit or TotemState.Recovery when _commit.Members.Contains(position):
+            case TotemState.Commit or TotemState.Recovery when _commitToken.Members.Contains(position):
                 EnterGather(now, gatherReason, position, effects);
                 break;
             case TotemState.Gather:
-                Propose(now, false, effects);
+                ProposeMembership(now, false, effects);
                 break;
             default:
                 ReconsiderMerge(now);
@@ -80,35 +80,35 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Excludes a node from new memberships for the given time.</summary>
-    private void HoldOut(Instant now, int position, TimeSpan time, ITotemEffects effects)
+    private void ExcludeNodeTemporarily(Instant now, int position, TimeSpan time, ITotemEffects effects)
     {
         if (time <= TimeSpan.Zero) return;
         var peer = _peers[position];
-        peer.HeldOutUntil = now + time;
-        effects.LogEvent(new TotemLogEvent.HeldOut(_nodes[position], time));
-        if (peer.HeldOutUntil < _timers.Due(TotemTimer.HoldDown)) _timers.Arm(TotemTimer.HoldDown, peer.HeldOutUntil);
+        peer.ExcludedUntil = now + time;
+        effects.LogEvent(new TotemLogEvent.FlappingNodeExcluded(_nodes[position], time));
+        if (peer.ExcludedUntil < _timers.GetDeadline(TotemTimer.HoldDown)) _timers.Arm(TotemTimer.HoldDown, peer.ExcludedUntil);
     }
 
     /// <summary>Shares the excluded nodes of all members through the token, so that no member attempts a merge that another would block.</summary>
-    private void CollectHeldOut(Instant now)
+    private void ShareExclusionsViaToken(Instant now)
     {
-        if (_members.First == _self)
+        if (_members.FirstPosition == _self)
         {
-            _token.HeldOut = _token.HeldOutSoFar;
-            _token.HeldOutSoFar = NodeSet.Empty;
+            _token.ExcludedNodes = _token.NodesExcludedThisRotation;
+            _token.NodesExcludedThisRotation = NodeSet.Empty;
         }
 
-        _token.HeldOutSoFar |= HeldOutNow(now);
-        if (_token.HeldOut == _heldOut) return;
-        _heldOut = _token.HeldOut;
+        _token.NodesExcludedThisRotation |= GetLocallyExcludedNodes(now);
+        if (_token.ExcludedNodes == _excludedNodes) return;
+        _excludedNodes = _token.ExcludedNodes;
         ReconsiderMerge(now);
     }
 
-    private NodeSet _heldOut;
+    private NodeSet _excludedNodes;
 
     /// <summary>Returns true if a node must not be admitted. Current members are never excluded this way. All members adopt each other's exclusions, because disagreeing would split the ring.</summary>
-    private bool IsHeldOut(Instant now, int position) =>
-        !_members.Contains(position) && (_peers[position].HeldOutUntil > now || _heldOut.Contains(position) || IsUnknownToMember(position));
+    private bool IsNodeExcluded(Instant now, int position) =>
+        !_members.Contains(position) && (_peers[position].ExcludedUntil > now || _excludedNodes.Contains(position) || IsUnknownToMember(position));
 
     /// <summary>The peers whose node table, according to their last Join, lacks a node that is in this node's table.</summary>
     private NodeSet _peersMissingNodes;
@@ -119,27 +119,27 @@ public sealed partial class TotemNode
         foreach (var member in _members & _peersMissingNodes)
         {
             var peer = _peers[member];
-            if (peer is { IsReachable: true, HasLeft: false, IsSilent: false, IsFailed: false } && peer.MissingNodes.Contains(position)) return true;
+            if (peer is { IsReachable: true, HasLeft: false, MissedJoinTimeout: false, IsFailed: false } && peer.NodesMissingFromTable.Contains(position)) return true;
         }
 
         return false;
     }
 
-    private NodeSet HeldOutNow(Instant now)
+    private NodeSet GetLocallyExcludedNodes(Instant now)
     {
         var set = NodeSet.Empty;
         for (var i = 0; i < _peers.Length; i++)
         {
-            if (_peers[i].HeldOutUntil > now && !_members.Contains(i)) set = set.With(i);
+            if (_peers[i].ExcludedUntil > now && !_members.Contains(i)) set = set.With(i);
         }
 
         return set;
     }
 
-    private NodeSet HeldOutByMembers()
+    private NodeSet GetNodesExcludedByMembers()
     {
         var set = NodeSet.Empty;
-        foreach (var member in _commit.Members) set |= _commit.State(member).HeldOut;
+        foreach (var member in _commitToken.Members) set |= _commitToken.GetOldRingState(member).HeldOut;
         return set;
     }
 
@@ -148,11 +148,11 @@ public sealed partial class TotemNode
         var next = Instant.Never;
         foreach (var peer in _peers)
         {
-            if (peer.HeldOutUntil > now && peer.HeldOutUntil < next) next = peer.HeldOutUntil;
+            if (peer.ExcludedUntil > now && peer.ExcludedUntil < next) next = peer.ExcludedUntil;
         }
 
         _timers.Arm(TotemTimer.HoldDown, next);
-        if (State == TotemState.Gather) Propose(now, false, effects);
+        if (State == TotemState.Gather) ProposeMembership(now, false, effects);
         else ReconsiderMerge(now);
     }
 
@@ -161,28 +161,28 @@ public sealed partial class TotemNode
     /// count, because a membership that ended in a merge does not indicate faulty links.</remarks>
     private void UpdateFlapDamping(Instant now, ITotemEffects effects)
     {
-        var isMajority = 2 * (_members & _commit.Members).Count > _members.Count;
+        var isMajority = 2 * (_members & _commitToken.Members).Count > _members.Count;
         for (var i = 0; i < _peers.Length; i++)
         {
             var peer = _peers[i];
             if (i == _self) continue;
-            var isMember = _commit.Members.Contains(i);
+            var isMember = _commitToken.Members.Contains(i);
             if (isMember && peer.MemberSince == Instant.Never) peer.MemberSince = now;
             if (isMember || peer.MemberSince == Instant.Never) continue;
             var lasted = now - peer.MemberSince;
             peer.MemberSince = Instant.Never;
-            if (lasted >= HoldDown.StableMembership) peer.HoldDown.Reset();
-            else if (lasted < HoldDown.ShortMembership && isMajority && !peer.IsReachable && !peer.HasLeft) HoldOut(now, i, peer.HoldDown.RecordFlap(now), effects);
+            if (lasted >= FlapDamper.StableMembershipDuration) peer.FlapDamping.Reset();
+            else if (lasted < FlapDamper.FlapThreshold && isMajority && !peer.IsReachable && !peer.HasLeft) ExcludeNodeTemporarily(now, i, peer.FlapDamping.RecordFlap(now), effects);
         }
     }
 
-    private void OnAnnounce(Instant now, int position, ReadOnlySpan<byte> packet, ITotemEffects effects)
+    private void OnRingAnnouncement(Instant now, int position, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         var reader = new PacketReader(packet);
-        var ring = reader.Ring();
-        var isRead = TableMap.TryRead(ref reader, _nodes, out var map);
-        var members = isRead ? map.Translate(reader.UInt64()) : NodeSet.Empty;
-        var heldOut = isRead ? map.Translate(reader.UInt64()) : NodeSet.Empty;
+        var ring = reader.ReadRingId();
+        var isRead = NodeTableTranslator.TryRead(ref reader, _nodes, out var map);
+        var members = isRead ? map.Translate(reader.ReadUInt64()) : NodeSet.Empty;
+        var heldOut = isRead ? map.Translate(reader.ReadUInt64()) : NodeSet.Empty;
         if (!reader.IsComplete || !members.Contains(position) || ring.Sequence > RingSequenceLimit)
         {
             ReportMalformed(position, "announce", effects);
@@ -190,8 +190,8 @@ public sealed partial class TotemNode
         }
 
         var peer = _peers[position];
-        if (peer.Ring.Sequence > ring.Sequence) return;
-        (peer.Ring, peer.RingMembers, peer.IsGathering, peer.HoldsOutSelf) = (ring, members, false, heldOut.Contains(_self));
+        if (peer.AnnouncedRing.Sequence > ring.Sequence) return;
+        (peer.AnnouncedRing, peer.RingMembers, peer.IsGathering, peer.ExcludesLocalNode) = (ring, members, false, heldOut.Contains(_self));
         ObserveRingSequence(ring.Sequence, effects);
         if (State == TotemState.Gather) DiscardJoin(now, position, effects);
         if (State != TotemState.Operational) return;
@@ -204,11 +204,11 @@ public sealed partial class TotemNode
 
     private void OnAnnounceTimer(Instant now, ITotemEffects effects)
     {
-        if (State == TotemState.Operational) SendAnnounce(now, effects);
+        if (State == TotemState.Operational) SendRingAnnouncement(now, effects);
     }
 
     /// <summary>Announces this ring to the reachable nodes outside it. Announcements stop while there are no such nodes.</summary>
-    private void SendAnnounce(Instant now, ITotemEffects effects)
+    private void SendRingAnnouncement(Instant now, ITotemEffects effects)
     {
         var outside = ReachablePeers() - _members;
         if (outside.IsEmpty)
@@ -218,11 +218,11 @@ public sealed partial class TotemNode
         }
 
         var writer = new PacketWriter(_packet);
-        writer.Byte((byte)PacketKind.Announce);
-        writer.Ring(_ring);
-        JoinMessage.WriteTable(ref writer, _nodes);
-        writer.UInt64(_members.Bits);
-        writer.UInt64(_heldOut.Bits);
+        writer.WriteByte((byte)PacketKind.Announce);
+        writer.WriteRingId(_ring);
+        JoinMessage.WriteNodeTable(ref writer, _nodes);
+        writer.WriteUInt64(_members.Bits);
+        writer.WriteUInt64(_excludedNodes.Bits);
         effects.Send(outside, _packet.AsSpan(0, writer.Length));
         effects.Flush();
         _timers.Arm(TotemTimer.Announce, now + AnnounceInterval);
@@ -235,20 +235,20 @@ public sealed partial class TotemNode
         if (!IsMergeWanted(now, out var predicted))
         {
             _timers.Cancel(TotemTimer.Settle);
-            _settleEnd = default;
+            _mergeSettleDeadline = default;
             return;
         }
 
-        if (_settleEnd == default) _settleEnd = now + _options.LinkDown + _mergeBackoff;
-        var until = now + (predicted.Count == _nodes.Count ? TimeSpan.Zero : _options.LinkDown / 4) + _mergeBackoff;
-        _timers.Arm(TotemTimer.Settle, until < _settleEnd ? until : _settleEnd);
+        if (_mergeSettleDeadline == default) _mergeSettleDeadline = now + _options.LinkDownTimeout + _mergeBackoff;
+        var until = now + (predicted.Count == _nodes.Count ? TimeSpan.Zero : _options.LinkDownTimeout / 4) + _mergeBackoff;
+        _timers.Arm(TotemTimer.Settle, until < _mergeSettleDeadline ? until : _mergeSettleDeadline);
     }
 
-    private Instant _settleEnd;
+    private Instant _mergeSettleDeadline;
 
-    private void OnSettleTimer(Instant now, ITotemEffects effects)
+    private void OnMergeSettleTimer(Instant now, ITotemEffects effects)
     {
-        _settleEnd = default;
+        _mergeSettleDeadline = default;
         if (State == TotemState.Operational && IsMergeWanted(now, out _)) EnterGather(now, GatherReason.Merge, null, effects);
     }
 
@@ -257,16 +257,16 @@ public sealed partial class TotemNode
     {
         if (!_isMerging) return;
         _isMerging = false;
-        if (_commit.Members != _members)
+        if (_commitToken.Members != _members)
         {
             _mergeBackoff = TimeSpan.Zero;
             return;
         }
 
-        _mergeBackoff = MergeBackoff.After(_mergeBackoff);
+        _mergeBackoff = MergeBackoff.GetNextDelay(_mergeBackoff);
         foreach (var peer in _peers)
         {
-            if (peer.IsGathering) peer.IgnoreJoinsUntil = now + MergeBackoff.Min;
+            if (peer.IsGathering) peer.IgnoreJoinsUntil = now + MergeBackoff.MinDelay;
         }
     }
 
@@ -282,60 +282,60 @@ public sealed partial class TotemNode
         var outside = NodeSet.Empty;
         for (var i = 0; i < _peers.Length; i++)
         {
-            if (IsCandidate(now, i) && !_members.Contains(i)) outside = outside.With(i);
+            if (IsMergeCandidate(now, i) && !_members.Contains(i)) outside = outside.With(i);
         }
 
         if (outside.IsEmpty) return false;
         var candidates = _members | outside;
         foreach (var position in outside) candidates |= _peers[position].RingMembers;
-        _matrix.Clear();
+        _connectivityMatrix.Clear();
         foreach (var left in candidates)
         {
             foreach (var right in candidates)
             {
-                if (left < right && HaveMutualContact(now, left, right)) _matrix.Connect(left, right);
+                if (left < right && HaveMutualContact(now, left, right)) _connectivityMatrix.Connect(left, right);
             }
         }
 
-        predicted = _cliques.MembershipOf(_self, candidates, _matrix);
+        predicted = _cliqueFinder.FindMembershipOf(_self, candidates, _connectivityMatrix);
         if (predicted == _members) return false;
         foreach (var member in predicted)
         {
-            if (!_cliques.IsStronger(predicted, RingOf(member))) return false;
+            if (!_cliqueFinder.IsStronger(predicted, GetRingMembersOf(member))) return false;
         }
 
         return true;
     }
 
-    private bool IsCandidate(Instant now, int position)
+    private bool IsMergeCandidate(Instant now, int position)
     {
         var peer = _peers[position];
-        return position != _self && peer.IsReachable && !peer.HasLeft && !peer.HoldsOutSelf && !IsHeldOut(now, position);
+        return position != _self && peer.IsReachable && !peer.HasLeft && !peer.ExcludesLocalNode && !IsNodeExcluded(now, position);
     }
 
-    private NodeSet RingOf(int position)
+    private NodeSet GetRingMembersOf(int position)
     {
         if (_members.Contains(position)) return _members;
         var peer = _peers[position];
-        return peer.IsGathering || peer.RingMembers.IsEmpty ? NodeSet.Of(position) : peer.RingMembers;
+        return peer.IsGathering || peer.RingMembers.IsEmpty ? NodeSet.FromPosition(position) : peer.RingMembers;
     }
 
     private bool HaveMutualContact(Instant now, int left, int right)
     {
-        var (first, second) = (RowOf(now, left), RowOf(now, right));
+        var (first, second) = (FindConnectivityRow(now, left), FindConnectivityRow(now, right));
         if (first is { } leftRow && !leftRow.Contains(right)) return false;
         if (second is { } rightRow && !rightRow.Contains(left)) return false;
-        return first is not null || second is not null || RingOf(left).Contains(right);
+        return first is not null || second is not null || GetRingMembersOf(left).Contains(right);
     }
 
     /// <summary>Returns the best known connectivity row of a node, or null if none is known.</summary>
-    private NodeSet? RowOf(Instant now, int position)
+    private NodeSet? FindConnectivityRow(Instant now, int position)
     {
-        if (position != _self) return _peers[position].Hears;
-        var row = NodeSet.Of(_self);
+        if (position != _self) return _peers[position].ReachableNodes;
+        var row = NodeSet.FromPosition(_self);
         for (var i = 0; i < _peers.Length; i++)
         {
-            if (IsCandidate(now, i)) row = row.With(i);
+            if (IsMergeCandidate(now, i)) row = row.With(i);
         }
 
         return row;

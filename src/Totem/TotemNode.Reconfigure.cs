@@ -6,37 +6,37 @@ namespace Membership.Totem;
 public sealed partial class TotemNode
 {
     /// <summary>False while some members may have installed a new ring and others not. Entering Gather during that period would separate them into different views.</summary>
-    public bool IsSettled => State switch
+    public bool IsRingInstallSettled => State switch
     {
-        TotemState.Operational => IsSingleton || _isInstalledByAll,
+        TotemState.Operational => IsSingletonRing || _isInstalledByAll,
         TotemState.Recovery => _quietVisits < QuietVisitsToComplete,
         _ => true,
     };
 
     /// <summary>Returns true if the table can be adopted now: it contains all required members, and no member is between two rings. If a node rejoined while it was being removed, the change waits until that node leaves or the host supplies a table that includes it.</summary>
-    public bool CanAdopt(NodeTable nodes) => IsSettled && nodes.Translate(RequiredSet, _nodes).Count == RequiredSet.Count;
+    public bool CanAdoptNodeTable(NodeTable nodes) => IsRingInstallSettled && nodes.TranslateSetFrom(RequiredNodeSet, _nodes).Count == RequiredNodeSet.Count;
 
     /// <summary>True once the token has returned after this node installed its ring, which shows that all members have installed it.</summary>
     private bool _isInstalledByAll;
 
     /// <summary>Applies new nodes, votes and timeouts. Size limits do not change. The nodes must include this node and all members of the current ring and of any forming ring.</summary>
-    /// <remarks>Call this only if <see cref="CanAdopt"/> returns true. A new node list starts a Gather that ends in a view with the same members; new votes or timeouts do not. After this call, every node set refers to the new table.</remarks>
+    /// <remarks>Call this only if <see cref="CanAdoptNodeTable"/> returns true. A new node list starts a Gather that ends in a view with the same members; new votes or timeouts do not. After this call, every node set refers to the new table.</remarks>
     /// <exception cref="InvariantBrokenException">A member is missing (TOTEM-11).</exception>
     public void Reconfigure(Instant now, TotemOptions options, ITotemEffects effects)
     {
-        Invariant.Holds(CanAdopt(options.Nodes), "TOTEM-11", $"{options.Nodes.Count} nodes, {_members.Count} members");
+        Invariant.Holds(CanAdoptNodeTable(options.Nodes), "TOTEM-11", $"{options.Nodes.Count} nodes, {_members.Count} members");
         var hasNewNodes = !options.Nodes.HasSameNodes(_nodes);
         if (hasNewNodes) RemapNodes(options.Nodes);
         _options = _options with
         {
             Nodes = _nodes,
             Votes = options.Votes,
-            Token = options.Token,
-            Consensus = options.Consensus,
-            LinkDown = options.LinkDown,
-            Join = options.Join,
+            TokenTimeout = options.TokenTimeout,
+            ConsensusTimeout = options.ConsensusTimeout,
+            LinkDownTimeout = options.LinkDownTimeout,
+            JoinRetransmitInterval = options.JoinRetransmitInterval,
         };
-        _cliques = new Cliques(_nodes.Count, options.Votes);
+        _cliqueFinder = new MembershipCliqueFinder(_nodes.Count, options.Votes);
         if (!IsRunning || HasSentLeave) return;
         if (hasNewNodes) EnterGather(now, GatherReason.Reconfigured, null, effects);
         else ApplyTimeouts(now, effects);
@@ -44,37 +44,37 @@ public sealed partial class TotemNode
     }
 
     /// <summary>The nodes that the table passed to <see cref="Reconfigure"/> must currently include.</summary>
-    public IReadOnlyList<NodeId> RequiredNodes => _nodes.Nodes(RequiredSet);
+    public IReadOnlyList<NodeId> RequiredNodes => _nodes.ToNodeIds(RequiredNodeSet);
 
-    private NodeSet RequiredSet => (State is TotemState.Commit or TotemState.Recovery ? _members | _commit.Members : _members).With(_self);
+    private NodeSet RequiredNodeSet => (State is TotemState.Commit or TotemState.Recovery ? _members | _commitToken.Members : _members).With(_self);
 
     /// <summary>Remaps all state that is indexed by node position to the new table. Join and commit token state is discarded, because a new Gather follows.</summary>
     private void RemapNodes(NodeTable nodes)
     {
-        NodeSet Remap(NodeSet set) => nodes.Translate(set, _nodes);
+        NodeSet Remap(NodeSet set) => nodes.TranslateSetFrom(set, _nodes);
 
-        foreach (var removed in _nodes.All - _nodes.Translate(nodes.All, nodes)) _reassembly[removed].Reset();
+        foreach (var removed in _nodes.All - _nodes.TranslateSetFrom(nodes.All, nodes)) _reassembly[removed].Reset();
         _peers = RemapArray(_peers, nodes, nodes.Count);
         _reassembly = RemapArray(_reassembly, nodes, nodes.Count);
         for (var i = 0; i < nodes.Count; i++)
         {
             _reassembly[i] ??= NewReassembly();
-            var peer = _peers[i] ??= new KnownPeer();
-            if (peer.Hears is { } hears) peer.Hears = Remap(hears);
+            var peer = _peers[i] ??= new RingPeerState();
+            if (peer.ReachableNodes is { } hears) peer.ReachableNodes = Remap(hears);
             peer.RingMembers = Remap(peer.RingMembers);
-            peer.MissingNodes = Remap(peer.MissingNodes);
+            peer.NodesMissingFromTable = Remap(peer.NodesMissingFromTable);
         }
 
-        _memberIncarnations = RemapArray(_memberIncarnations, nodes, NodeTable.Max);
-        _memberEpochs = RemapArray(_memberEpochs, nodes, NodeTable.Max);
-        (_members, _transitionalMembers, _obligations) = (Remap(_members), Remap(_transitionalMembers), Remap(_obligations));
-        (_heldOut, _peersMissingNodes) = (Remap(_heldOut), Remap(_peersMissingNodes));
-        (_row, _proposal) = (Remap(_row), Remap(_proposal));
+        _memberIncarnations = RemapArray(_memberIncarnations, nodes, NodeTable.NodesMax);
+        _memberEpochs = RemapArray(_memberEpochs, nodes, NodeTable.NodesMax);
+        (_members, _transitionalMembers, _deliveryObligations) = (Remap(_members), Remap(_transitionalMembers), Remap(_deliveryObligations));
+        (_excludedNodes, _peersMissingNodes) = (Remap(_excludedNodes), Remap(_peersMissingNodes));
+        (_localConnectivityRow, _proposedMembers) = (Remap(_localConnectivityRow), Remap(_proposedMembers));
         _rowVersion++; // the row must get a new version, because its contents depend on the table
         _joins = new JoinState[nodes.Count];
         (_localJoin, _receivedJoin) = (new JoinMessage(nodes), new JoinMessage(nodes));
-        (_commit, _receivedCommit) = (new CommitToken(nodes), new CommitToken(nodes));
-        _self = nodes.Position(_options.Self);
+        (_commitToken, _receivedCommit) = (new CommitToken(nodes), new CommitToken(nodes));
+        _self = nodes.GetPosition(_options.Self);
         _nodes = nodes;
     }
 
@@ -94,13 +94,13 @@ public sealed partial class TotemNode
     {
         if (State == TotemState.Gather)
         {
-            Propose(now, false, effects);
+            ProposeMembership(now, false, effects);
             return;
         }
 
         var isHeld = _timers.IsArmed(TotemTimer.Hold);
-        if (isHeld && _timers.Due(TotemTimer.Hold) > now + HoldTime) _timers.Arm(TotemTimer.Hold, now + HoldTime);
-        if (_timers.IsArmed(TotemTimer.TokenLoss)) _timers.Arm(TotemTimer.TokenLoss, (isHeld ? _timers.Due(TotemTimer.Hold) : now) + _options.Token);
+        if (isHeld && _timers.GetDeadline(TotemTimer.Hold) > now + IdleTokenHoldTime) _timers.Arm(TotemTimer.Hold, now + IdleTokenHoldTime);
+        if (_timers.IsArmed(TotemTimer.TokenLoss)) _timers.Arm(TotemTimer.TokenLoss, (isHeld ? _timers.GetDeadline(TotemTimer.Hold) : now) + _options.TokenTimeout);
         ReconsiderMerge(now);
     }
 }

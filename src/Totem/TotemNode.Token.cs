@@ -5,7 +5,7 @@ namespace Membership.Totem;
 // Message ordering: the processing of one token visit (TOCS'95, "Total Ordering Protocol").
 public sealed partial class TotemNode
 {
-    private static readonly TimeSpan RetransmitMin = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan TokenRetransmitDelayMin = TimeSpan.FromMilliseconds(5);
     // The first quiet visit counts as 1, so at 3 two full idle rotations have passed and every member has seen the last frames become stable.
     private const int IdleRotationsToHold = 3;
 
@@ -17,21 +17,21 @@ public sealed partial class TotemNode
     private ulong _tokenSeq;
     private Seq _previousAru;
     private Seq _previousSeq;
-    private Seq _requestLimit;
+    private Seq _retransmitRequestLimit;
     private Instant _lastTokenAt;
     private Instant? _passedAt;
     private (RingId Ring, Instant At) _lastToken;   // the ring and arrival time of the last accepted token
     private Instant _previousRingTokenAt;               // the arrival time of the last token of the ring before that
-    private bool _wasBusy;
-    private TimeSpan _rotation;
-    private TimeSpan _retransmitAfter;
+    private bool _wasLastRotationBusy;
+    private TimeSpan _rotationTimeEstimate;
+    private TimeSpan _tokenRetransmitDelay;
     private Seq _lastOwnSeq;
     private Seq _stuckAru;
     private Instant _stuckSince;
 
     private MessageWindow TokenWindow => State == TotemState.Recovery ? _newRingWindow : _window;
 
-    private NodeSet TokenMembers => State == TotemState.Recovery ? _commit.Members : _members;
+    private NodeSet TokenMembers => State == TotemState.Recovery ? _commitToken.Members : _members;
 
     private void OnToken(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
@@ -41,7 +41,7 @@ public sealed partial class TotemNode
             return;
         }
 
-        var isCurrentRing = (State == TotemState.Operational && _incoming.Ring == _ring) || (State == TotemState.Recovery && _incoming.Ring == _commit.Ring);
+        var isCurrentRing = (State == TotemState.Operational && _incoming.Ring == _ring) || (State == TotemState.Recovery && _incoming.Ring == _commitToken.Ring);
         if (!isCurrentRing || _incoming.TokenSeq <= _tokenSeq)
         {
             Counters.TokensDropped++;
@@ -54,13 +54,13 @@ public sealed partial class TotemNode
             return;
         }
 
-        if (Seq.Distance(TokenWindow.Released, _incoming.Seq) > (ulong)_options.WindowFrames)
+        if (Seq.Distance(TokenWindow.ReleasedSeq, _incoming.Seq) > (ulong)_options.FramesInFlightMax)
         {
             ReportMalformed(peer, "token sequence number is beyond the receive window", effects);
             return;
         }
 
-        if (_incoming.Seq < TokenWindow.High)
+        if (_incoming.Seq < TokenWindow.HighestSeq)
         {
             // A node assigned sequence numbers without holding the token, so any further number on this ring could be a duplicate.
             ReportMalformed(peer, "token sequence number is lower than that of a received frame", effects);
@@ -71,21 +71,21 @@ public sealed partial class TotemNode
         Counters.TokensReceived++;
         RecordTokenArrival(now, _incoming.Ring);
         _token.CopyFrom(_incoming);
-        _token.HeldOut = _predecessorTable.Translate(_token.HeldOut.Bits);
-        _token.HeldOutSoFar = _predecessorTable.Translate(_token.HeldOutSoFar.Bits);
+        _token.ExcludedNodes = _predecessorTable.Translate(_token.ExcludedNodes.Bits);
+        _token.NodesExcludedThisRotation = _predecessorTable.Translate(_token.NodesExcludedThisRotation.Bits);
         _tokenSeq = _token.TokenSeq;
         _timers.Cancel(TotemTimer.TokenRetransmit);
         _timers.Cancel(TotemTimer.HoldCancel);
         _hasRequestedToken = false;
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.Token);
-        MeasureRotation(now);
+        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        MeasureRotationTime(now);
         _isInstalledByAll = State == TotemState.Operational;
         if (_passedAt is { } passed) effects.RingConfirmed(_token.Ring, passed);
         ProcessTokenVisit(now, effects);
     }
 
     /// <summary>Returns the last time this node handled a token of any ring other than the given one, including rings that it never installed. Returns zero if there was none since startup.</summary>
-    public Instant LastTokenBefore(RingId ring) => _lastToken.Ring == ring ? _previousRingTokenAt : _lastToken.At;
+    public Instant GetLastTokenTimeBeforeRing(RingId ring) => _lastToken.Ring == ring ? _previousRingTokenAt : _lastToken.At;
 
     private void RecordTokenArrival(Instant now, RingId ring)
     {
@@ -100,30 +100,30 @@ public sealed partial class TotemNode
     {
         // Safe delivery rule of TOCS'95: a frame is stable once the token's aru has covered it on two successive visits.
         var stable = _token.Aru < _previousAru ? _token.Aru : _previousAru;
-        _requestLimit = _options.PostTokenBytes > 0 ? _previousSeq : _token.Seq;
+        _retransmitRequestLimit = _options.PostTokenBytes > 0 ? _previousSeq : _token.Seq;
         if (State == TotemState.Recovery) SkipEncapsulatedFrames();
-        TokenWindow.Release(stable);
+        TokenWindow.ReleaseStableFrames(stable);
         if (GatherIfMemberFailsToReceive(now, effects)) return;
 
-        var sent = ServeRequests(effects);
-        RequestMissing();
-        if (State == TotemState.Recovery) RecoveryVisit(now, stable, ref sent, effects);
-        if (State == TotemState.Recovery) FinishVisit(now, sent, default, effects);
-        else OperationalVisit(now, sent, effects);
+        var sent = ServeRetransmitRequests(effects);
+        RequestMissingFrames();
+        if (State == TotemState.Recovery) ProcessRecoveryTokenVisit(now, stable, ref sent, effects);
+        if (State == TotemState.Recovery) FinishTokenVisit(now, sent, default, effects);
+        else ProcessOperationalTokenVisit(now, sent, effects);
     }
 
-    private void OperationalVisit(Instant now, int sent, ITotemEffects effects)
+    private void ProcessOperationalTokenVisit(Instant now, int sent, ITotemEffects effects)
     {
-        var isQuiet = sent == 0 && _token.RequestCount == 0 && _window.Aru == _token.Seq && _token.Aru == _token.Seq;
+        var isQuiet = sent == 0 && _token.RetransmitRequestCount == 0 && _window.Aru == _token.Seq && _token.Aru == _token.Seq;
         var newBytes = 0;
         var tail = Seq.None;
-        if (MaySendNew())
+        if (MaySendNewFrames())
         {
-            var allowance = _flow.Allowance(_token.FlowBytes, _token.BacklogBytes, _queue.Bytes) - sent;
-            newBytes = SendNew(allowance, ref tail, effects);
+            var allowance = _flowControl.GetSendAllowance(_token.BytesSentLastRotation, _token.BacklogBytes, _sendQueue.QueuedBytes) - sent;
+            newBytes = SendNewFrames(allowance, ref tail, effects);
         }
 
-        CollectHeldOut(now);
+        ShareExclusionsViaToken(now);
         if (newBytes > 0)
         {
             _token.LastSender = _options.Self;
@@ -133,58 +133,58 @@ public sealed partial class TotemNode
         else if (_token.LastSender == _options.Self && _token.IdleRotations < byte.MaxValue) _token.IdleRotations++;
 
         _isTokenRequested = false;
-        FinishVisit(now, sent + newBytes, tail, effects);
+        FinishTokenVisit(now, sent + newBytes, tail, effects);
     }
 
-    private void FinishVisit(Instant now, int sent, Seq tail, ITotemEffects effects)
+    private void FinishTokenVisit(Instant now, int sent, Seq tail, ITotemEffects effects)
     {
-        _token.FlowBytes = _flow.FlowAfter(_token.FlowBytes, sent);
-        _token.BacklogBytes = _flow.BacklogAfter(_token.BacklogBytes, _queue.Bytes);
+        _token.BytesSentLastRotation = _flowControl.UpdateRotationBytes(_token.BytesSentLastRotation, sent);
+        _token.BacklogBytes = _flowControl.UpdateTokenBacklog(_token.BacklogBytes, _sendQueue.QueuedBytes);
         UpdateAru(tail);
-        if (MayHold()) HoldToken(now, now + HoldTime);
-        else if (MayLinger())
+        if (MayHoldToken()) HoldToken(now, now + IdleTokenHoldTime);
+        else if (MayKeepTokenBriefly())
         {
-            HoldToken(now, now + HoldTime);
-            Linger(now);
+            HoldToken(now, now + IdleTokenHoldTime);
+            KeepTokenBriefly(now);
         }
         else
         {
             PassToken(now, effects);
-            if (tail != Seq.None) SendTail(tail, effects);
+            if (tail != Seq.None) SendPostTokenFrames(tail, effects);
         }
 
-        if (State == TotemState.Operational) DeliverReady(effects);
+        if (State == TotemState.Operational) DeliverReadyFrames(effects);
     }
 
     /// <summary>True if leases on this node depend on token rotation. An idle token then rotates twice as often, so that a lease outlasts the pause that a member failure causes.</summary>
     public bool HasLeases { get; set; }
 
-    private TimeSpan HoldTime => _options.LinkDown / (HasLeases ? 6 : 3);
+    private TimeSpan IdleTokenHoldTime => _options.LinkDownTimeout / (HasLeases ? 6 : 3);
 
-    private bool MayHold() =>
+    private bool MayHoldToken() =>
         State == TotemState.Operational
-        && _queue.IsEmpty
-        && (IsSingleton || (_token.LastSender == _options.Self && _token.IdleRotations >= IdleRotationsToHold));
+        && _sendQueue.IsEmpty
+        && (IsSingletonRing || (_token.LastSender == _options.Self && _token.IdleRotations >= IdleRotationsToHold));
 
-    private bool MaySendNew() =>
-        !_queue.IsEmpty && Seq.Distance(_token.Aru, _token.Seq) < (ulong)_options.WindowFrames / 2;
+    private bool MaySendNewFrames() =>
+        !_sendQueue.IsEmpty && Seq.Distance(_token.Aru, _token.Seq) < (ulong)_options.FramesInFlightMax / 2;
 
     /// <summary>Retransmits the requested frames that this node has, and returns the bytes sent. Requests that it cannot serve stay on the token.</summary>
-    private int ServeRequests(ITotemEffects effects)
+    private int ServeRetransmitRequests(ITotemEffects effects)
     {
-        if (_token.RequestCount == 0) return 0;
+        if (_token.RetransmitRequestCount == 0) return 0;
         var window = TokenWindow;
         var sent = 0;
         _incoming.CopyFrom(_token);
-        _token.ClearRequests();
-        for (var i = 0; i < _incoming.RequestCount; i++)
+        _token.ClearRetransmitRequests();
+        for (var i = 0; i < _incoming.RetransmitRequestCount; i++)
         {
-            var range = _incoming.Request(i);
+            var range = _incoming.GetRetransmitRequest(i);
             var openFirst = Seq.None;
             for (var k = 0; k < range.Count; k++)
             {
                 var seq = new Seq(range.First.Value + (ulong)k);
-                if (window.Contains(seq) && sent < _options.VisitBytes)
+                if (window.Contains(seq) && sent < _options.BytesPerTokenVisitMax)
                 {
                     var frame = window[seq];
                     effects.Send(TokenMembers, frame);
@@ -192,7 +192,7 @@ public sealed partial class TotemNode
                     Counters.FramesResent++;
                     CloseRange(ref openFirst, seq);
                 }
-                else if (seq > window.Stable && openFirst == Seq.None) openFirst = seq;
+                else if (seq > window.StableSeq && openFirst == Seq.None) openFirst = seq;
             }
 
             CloseRange(ref openFirst, new Seq(range.First.Value + (ulong)range.Count));
@@ -204,71 +204,71 @@ public sealed partial class TotemNode
     private void CloseRange(ref Seq first, Seq end)
     {
         if (first == Seq.None) return;
-        _token.TryAddRequest(new SeqRange(first, (int)(end.Value - first.Value)));
+        _token.TryAddRetransmitRequest(new SeqRange(first, (int)(end.Value - first.Value)));
         first = Seq.None;
     }
 
     /// <summary>Adds retransmission requests for the frames that this node lacks, up to the request limit, unless the token already requests them.</summary>
-    private void RequestMissing()
+    private void RequestMissingFrames()
     {
         var window = TokenWindow;
-        if (window.Aru >= _requestLimit) return;
+        if (window.Aru >= _retransmitRequestLimit) return;
         var after = window.Aru;
-        while (window.TryFindMissing(after, _requestLimit, out var missing))
+        while (window.TryFindMissing(after, _retransmitRequestLimit, out var missing))
         {
-            if (!IsRequested(missing) && !_token.TryAddRequest(missing)) return;
+            if (!IsRetransmitRequested(missing) && !_token.TryAddRetransmitRequest(missing)) return;
             after = new Seq(missing.First.Value + (ulong)missing.Count - 1);
         }
     }
 
-    private bool IsRequested(SeqRange range)
+    private bool IsRetransmitRequested(SeqRange range)
     {
-        for (var i = 0; i < _token.RequestCount; i++)
+        for (var i = 0; i < _token.RetransmitRequestCount; i++)
         {
-            var requested = _token.Request(i);
+            var requested = _token.GetRetransmitRequest(i);
             if (requested.First <= range.First && requested.First.Value + (ulong)requested.Count >= range.First.Value + (ulong)range.Count) return true;
         }
 
         return false;
     }
 
-    /// <summary>Sequences, stores and multicasts new frames, and returns their total size. Frames that may be sent after the token are left for <see cref="SendTail"/>.</summary>
-    private int SendNew(int allowance, ref Seq tail, ITotemEffects effects)
+    /// <summary>Sequences, stores and multicasts new frames, and returns their total size. Frames that may be sent after the token are left for <see cref="SendPostTokenFrames"/>.</summary>
+    private int SendNewFrames(int allowance, ref Seq tail, ITotemEffects effects)
     {
         var sent = 0;
         var before = _token.Seq;
-        while (sent < allowance && !_queue.IsEmpty && _window.Fits(_token.Seq.Next)) sent += AddFrame();
+        while (sent < allowance && !_sendQueue.IsEmpty && _window.IsInWindow(_token.Seq.Next)) sent += PackAndStoreNextFrame();
         if (sent == 0) return 0;
         var tailBytes = Math.Min(_options.PostTokenBytes, sent);
         var seq = before.Next;
         var early = sent - tailBytes;
-        for (; seq <= _token.Seq && early > 0 && !IsSingleton; seq = seq.Next)
+        for (; seq <= _token.Seq && early > 0 && !IsSingletonRing; seq = seq.Next)
         {
             var frame = _window[seq];
             effects.Send(_members, frame);
             early -= frame.Length;
         }
 
-        if (seq <= _token.Seq && !IsSingleton) tail = seq;
+        if (seq <= _token.Seq && !IsSingletonRing) tail = seq;
         return sent;
     }
 
-    private void SendTail(Seq tail, ITotemEffects effects)
+    private void SendPostTokenFrames(Seq tail, ITotemEffects effects)
     {
         for (var seq = tail; seq <= _token.Seq; seq = seq.Next) effects.Send(_members, _window[seq]);
         effects.Flush();
     }
 
     /// <summary>Packs and stores this node's next frame, and returns its length.</summary>
-    private int AddFrame()
+    private int PackAndStoreNextFrame()
     {
         // Leave space for the additional header that encapsulates the frame during recovery.
         var limit = Math.Min(_frameBytes, FrameBytesMax) - DataFrame.HeaderBytes;
-        var buffer = _pool.Rent(limit);
-        var body = _queue.Pack(buffer.Bytes.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
+        var buffer = _framePool.Rent(limit);
+        var body = _sendQueue.PackIntoFrame(buffer.Bytes.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
         _token.Seq = _token.Seq.Next;
         DataFrame.WriteHeader(buffer.Bytes, isSafe ? DataFrame.SafeFlag : (byte)0, _options.Self, _ring, _token.Seq, firstCounter);
-        _window.Put(_token.Seq, buffer, DataFrame.HeaderBytes + body);
+        _window.AddOwnedBuffer(_token.Seq, buffer, DataFrame.HeaderBytes + body);
         _lastOwnSeq = _token.Seq;
         Counters.FramesSent++;
         return DataFrame.HeaderBytes + body;
@@ -295,12 +295,12 @@ public sealed partial class TotemNode
         _tokenSeq = _token.TokenSeq;
         _tokenPacketLength = _token.Write(_tokenPacket);
         _tokenTarget = Successor(TokenMembers);
-        _retransmitAfter = RetransmitStart;
+        _tokenRetransmitDelay = InitialTokenRetransmitDelay;
         _passedAt = now;
 
         // Another node is about to hold this token, so the retransmission timeout must include the hold time.
         var isHeldNext = State == TotemState.Operational && _token.IdleRotations >= IdleRotationsToHold - 1 && _token.LastSender != _options.Self;
-        SendStoredToken(now + (isHeldNext ? (HoldTime * 1.1) + _retransmitAfter : _retransmitAfter), effects);
+        SendStoredToken(now + (isHeldNext ? (IdleTokenHoldTime * 1.1) + _tokenRetransmitDelay : _tokenRetransmitDelay), effects);
     }
 
     /// <summary>Sends the stored token or commit token, and arms the timer that retransmits it until there is a sign of progress.</summary>
@@ -311,24 +311,24 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.TokenRetransmit, retransmitAt);
     }
 
-    private TimeSpan RetransmitStart
+    private TimeSpan InitialTokenRetransmitDelay
     {
         get
         {
-            var floor = RetransmitMin > _options.Token / 100 ? RetransmitMin : _options.Token / 100;
-            var start = _rotation * 4;
-            return start < floor ? floor : start > RetransmitCeiling ? RetransmitCeiling : start;
+            var floor = TokenRetransmitDelayMin > _options.TokenTimeout / 100 ? TokenRetransmitDelayMin : _options.TokenTimeout / 100;
+            var start = _rotationTimeEstimate * 4;
+            return start < floor ? floor : start > TokenRetransmitDelayMax ? TokenRetransmitDelayMax : start;
         }
     }
 
-    private TimeSpan RetransmitCeiling => _options.Token / 5;
+    private TimeSpan TokenRetransmitDelayMax => _options.TokenTimeout / 5;
 
     private void OnTokenRetransmit(Instant now, ITotemEffects effects)
     {
         if (State == TotemState.Gather) return;
         Counters.TokensResent++;
-        SendStoredToken(now + _retransmitAfter, effects);
-        _retransmitAfter = _retransmitAfter * 1.5 < RetransmitCeiling ? _retransmitAfter * 1.5 : RetransmitCeiling;
+        SendStoredToken(now + _tokenRetransmitDelay, effects);
+        _tokenRetransmitDelay = _tokenRetransmitDelay * 1.5 < TokenRetransmitDelayMax ? _tokenRetransmitDelay * 1.5 : TokenRetransmitDelayMax;
     }
 
     private void OnTokenLoss(Instant now, ITotemEffects effects)
@@ -346,17 +346,17 @@ public sealed partial class TotemNode
 
     /// <summary>Updates the rotation time estimate from rotations in which no node held the token. The estimate falls immediately but rises slowly, so that a rotation delayed
     /// by a lost token does not lengthen the next retransmission timeout.</summary>
-    private void MeasureRotation(Instant now)
+    private void MeasureRotationTime(Instant now)
     {
         var rotation = now - _lastTokenAt;
-        var wasBusy = _wasBusy;
+        var wasBusy = _wasLastRotationBusy;
         _lastTokenAt = now;
-        _wasBusy = _token.IdleRotations == 0;
-        if (!wasBusy || !_wasBusy || rotation > _options.Token) return;
-        var raised = _rotation * 9 / 8;
-        _rotation = _rotation == TimeSpan.Zero || rotation < raised ? rotation : raised;
-        Counters.Rotations++;
-        Counters.RotationNanoseconds = rotation.Ticks * 100;
+        _wasLastRotationBusy = _token.IdleRotations == 0;
+        if (!wasBusy || !_wasLastRotationBusy || rotation > _options.TokenTimeout) return;
+        var raised = _rotationTimeEstimate * 9 / 8;
+        _rotationTimeEstimate = _rotationTimeEstimate == TimeSpan.Zero || rotation < raised ? rotation : raised;
+        Counters.MeasuredRotations++;
+        Counters.LastRotationNanoseconds = rotation.Ticks * 100;
     }
 
     /// <summary>Enters Gather and returns true if another member has kept the aru from advancing for too long. The other members make this decision, not the failing one (deviation D9).</summary>
@@ -370,21 +370,21 @@ public sealed partial class TotemNode
         }
 
         if (now - _stuckSince < FailToReceiveTimeout || _token.AruNode == _options.Self) return false;
-        EnterGather(now, GatherReason.FailedToReceive, _nodes.Position(_token.AruNode), effects);
+        EnterGather(now, GatherReason.FailedToReceive, _nodes.GetPosition(_token.AruNode), effects);
         return true;
     }
 
     /// <summary>On entering Gather for any reason, excludes a member that has blocked the aru. Every member that saw the blockage must exclude the same node, or the clique rule could drop a healthy member that detected it instead.</summary>
-    private void HoldOutMemberFailingToReceive(Instant now, ITotemEffects effects)
+    private void ExcludeMemberFailingToReceive(Instant now, ITotemEffects effects)
     {
         var (since, node) = (_stuckSince, _token.AruNode);
         _stuckSince = default;
-        if (State is not (TotemState.Operational or TotemState.Recovery) || since == default || _lastTokenAt - since < FailToReceiveTimeout - _options.Token) return;
+        if (State is not (TotemState.Operational or TotemState.Recovery) || since == default || _lastTokenAt - since < FailToReceiveTimeout - _options.TokenTimeout) return;
         if (node == default || node == _options.Self || !_nodes.TryGetPosition(node, out var peer)) return;
         effects.LogEvent(new TotemLogEvent.FailedToReceive(node, _token.Aru));
         _peers[peer].IsFailed = true;
-        HoldOut(now, peer, _peers[peer].HoldDown.RecordReceiveFailure(now), effects);
+        ExcludeNodeTemporarily(now, peer, _peers[peer].FlapDamping.RecordReceiveFailure(now), effects);
     }
 
-    private TimeSpan FailToReceiveTimeout => _options.Token * 3;
+    private TimeSpan FailToReceiveTimeout => _options.TokenTimeout * 3;
 }

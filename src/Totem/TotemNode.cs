@@ -13,27 +13,27 @@ public sealed partial class TotemNode
     private NodeTable _nodes;
     private int _self;
     private readonly ulong _incarnation;
-    private KnownPeer[] _peers;
+    private RingPeerState[] _peers;
     private readonly TimerTable _timers = new();
-    private readonly FramePool _pool = new();
-    private readonly SendQueue _queue;
-    private readonly FlowControl _flow;
-    private Cliques _cliques;
+    private readonly FramePool _framePool = new();
+    private readonly SendQueue _sendQueue;
+    private readonly FlowControl _flowControl;
+    private MembershipCliqueFinder _cliqueFinder;
     private readonly byte[] _packet = new byte[Math.Max(CommitToken.BytesMax, JoinMessage.BytesMax)];
 
     // The last installed ring. Its members and their incarnations are fixed, but its window keeps receiving frames while the next ring forms.
     private RingId _ring;
     private View? _view;
     private NodeSet _members;
-    private ulong[] _memberIncarnations = new ulong[NodeTable.Max];
-    private uint[] _memberEpochs = new uint[NodeTable.Max];
+    private ulong[] _memberIncarnations = new ulong[NodeTable.NodesMax];
+    private uint[] _memberEpochs = new uint[NodeTable.NodesMax];
     private MessageWindow _window;
 
     private ulong _ringSequenceMax;
-    private ulong _reservedUpTo;
-    private ulong _reserving;
+    private ulong _reservedRingSequence;
+    private ulong _pendingRingSequenceReservation;
     private int _frameBytes;
-    private ulong _counter;
+    private ulong _lastMessageCounter;
     private ulong _deliveredCounter;
 
     /// <summary>Creates a node that is inactive until <see cref="Start"/> is called.</summary>
@@ -46,25 +46,25 @@ public sealed partial class TotemNode
     {
         _options = options;
         _nodes = options.Nodes;
-        _self = _nodes.Position(options.Self);
+        _self = _nodes.GetPosition(options.Self);
         _incarnation = incarnation;
-        _peers = new KnownPeer[_nodes.Count];
-        for (var i = 0; i < _peers.Length; i++) _peers[i] = new KnownPeer();
+        _peers = new RingPeerState[_nodes.Count];
+        for (var i = 0; i < _peers.Length; i++) _peers[i] = new RingPeerState();
         _peers[_self].Incarnation = incarnation;
-        _queue = new SendQueue(options.QueueBytesMax);
-        _flow = new FlowControl(options.WindowBytes, options.VisitBytes);
-        _cliques = new Cliques(_nodes.Count, options.Votes);
-        _window = new MessageWindow(options.WindowFrames, _pool);
-        _newRingWindow = new MessageWindow(options.WindowFrames, _pool);
+        _sendQueue = new SendQueue(options.SendQueueBytesMax);
+        _flowControl = new FlowControl(options.FlowControlWindowBytes, options.BytesPerTokenVisitMax);
+        _cliqueFinder = new MembershipCliqueFinder(_nodes.Count, options.Votes);
+        _window = new MessageWindow(options.FramesInFlightMax, _framePool);
+        _newRingWindow = new MessageWindow(options.FramesInFlightMax, _framePool);
         _localJoin = new JoinMessage(_nodes);
         _receivedJoin = new JoinMessage(_nodes);
-        _commit = new CommitToken(_nodes);
+        _commitToken = new CommitToken(_nodes);
         _receivedCommit = new CommitToken(_nodes);
         _joins = new JoinState[_nodes.Count];
         _reassembly = new MessageReassembly[_nodes.Count];
         for (var i = 0; i < _reassembly.Length; i++) _reassembly[i] = NewReassembly();
         _ringSequenceMax = ringSequence;
-        _reservedUpTo = reservedUpTo;
+        _reservedRingSequence = reservedUpTo;
         _frameBytes = frameBytes;
     }
 
@@ -75,30 +75,30 @@ public sealed partial class TotemNode
     public View? View => _view;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
-    public Instant NextDeadline => _timers.Earliest;
+    public Instant NextDeadline => _timers.EarliestDeadline;
 
     /// <summary>Ring protocol counters since this node started.</summary>
     public TotemCounters Counters { get; } = new();
 
     /// <summary>The number of payload bytes waiting for the token in the send queue.</summary>
-    public int QueuedBytes => _queue.Bytes;
+    public int QueuedBytes => _sendQueue.QueuedBytes;
 
     /// <summary>The maximum number of bytes that this node sends per token visit.</summary>
-    public int VisitBytes => _options.VisitBytes;
+    public int BytesPerTokenVisitMax => _options.BytesPerTokenVisitMax;
 
     /// <summary>The number of messages waiting for the token in the send queue.</summary>
-    public int QueuedMessages => _queue.Count;
+    public int QueuedMessages => _sendQueue.Count;
 
     private bool IsRunning { get; set; }
 
-    private bool IsSingleton => _members.Count == 1;
+    private bool IsSingletonRing => _members.Count == 1;
 
     /// <summary>Starts the protocol by entering Gather to form the first ring.</summary>
     public void Start(Instant now, ITotemEffects effects)
     {
         IsRunning = true;
         _startedAt = now;
-        EnsureReserved(effects);
+        EnsureRingSequenceReserved(effects);
         EnterGather(now, GatherReason.Started, null, effects);
     }
 
@@ -106,15 +106,15 @@ public sealed partial class TotemNode
     public void OnPacket(Instant now, NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         if (!IsRunning || HasSentLeave || !_nodes.TryGetPosition(from, out var peer) || peer == _self) return;
-        if (packet.IsEmpty || _peers[peer].Incarnation != incarnation.Short) return;
+        if (packet.IsEmpty || _peers[peer].Incarnation != incarnation.ShortId) return;
         switch ((PacketKind)packet[0])
         {
             case PacketKind.Token: OnToken(now, peer, packet[1..], effects); break;
-            case PacketKind.Data: OnData(now, peer, packet, effects); break;
+            case PacketKind.Data: OnDataFrame(now, peer, packet, effects); break;
             case PacketKind.Join: OnJoin(now, peer, packet[1..], effects); break;
             case PacketKind.CommitToken: OnCommitToken(now, peer, packet[1..], effects); break;
-            case PacketKind.Leave: OnLeave(now, peer, packet[1..], effects); break;
-            case PacketKind.Announce: OnAnnounce(now, peer, packet[1..], effects); break;
+            case PacketKind.Leave: OnLeaveMessage(now, peer, packet[1..], effects); break;
+            case PacketKind.Announce: OnRingAnnouncement(now, peer, packet[1..], effects); break;
             case PacketKind.HoldCancel: OnHoldCancel(now, peer, packet[1..], effects); break;
             default: ReportMalformed(peer, "unknown packet kind", effects); break;
         }
@@ -125,7 +125,7 @@ public sealed partial class TotemNode
     /// <summary>Runs the timers that are due.</summary>
     public void OnTick(Instant now, ITotemEffects effects)
     {
-        if (!IsRunning || _timers.Earliest > now) return;
+        if (!IsRunning || _timers.EarliestDeadline > now) return;
         if (_timers.TryExpire(TotemTimer.TokenLoss, now)) OnTokenLoss(now, effects);
         if (_timers.TryExpire(TotemTimer.TokenRetransmit, now)) OnTokenRetransmit(now, effects);
         if (_timers.TryExpire(TotemTimer.Hold, now)) ReleaseHeldToken(now, effects);
@@ -134,54 +134,54 @@ public sealed partial class TotemNode
         if (_timers.TryExpire(TotemTimer.Join, now)) OnJoinTimer(now, effects);
         if (_timers.TryExpire(TotemTimer.Consensus, now)) OnConsensusTimer(now, effects);
         if (_timers.TryExpire(TotemTimer.HoldDown, now)) OnHoldDownTimer(now, effects);
-        if (_timers.TryExpire(TotemTimer.Settle, now)) OnSettleTimer(now, effects);
+        if (_timers.TryExpire(TotemTimer.Settle, now)) OnMergeSettleTimer(now, effects);
         if (_timers.TryExpire(TotemTimer.Announce, now)) OnAnnounceTimer(now, effects);
         if (_timers.TryExpire(TotemTimer.Leave, now)) OnLeaveTimer(now, effects);
         CheckInvariants();
     }
 
-    /// <summary>Queues a message to be ordered at the next token visit. Call <see cref="OnSubmitted"/> after each batch of submits.</summary>
+    /// <summary>Queues a message to be ordered at the next token visit. Call <see cref="FlushSubmittedMessages"/> after each batch of submits.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => Submit([], payload, level, service, latencyHint);
 
     /// <summary>Queues a message with an upper-layer header of at most <see cref="TotemOptions.HeaderBytesMax"/> bytes.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
         Submit(header, payload, level, service, latencyHint, _options.MessageBytesMax);
 
-    /// <summary>Queues a message that the cluster needs in order to form. Its size limit is <see cref="TotemOptions.EssentialBytesMax"/>.</summary>
-    public SubmitResult SubmitEssential(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint) =>
-        Submit([], payload, level, service, latencyHint, TotemOptions.EssentialBytesMax);
+    /// <summary>Queues a message that the cluster needs in order to form. Its size limit is <see cref="TotemOptions.StateExchangeBytesMax"/>.</summary>
+    public SubmitResult SubmitStateExchangeMessage(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint) =>
+        Submit([], payload, level, service, latencyHint, TotemOptions.StateExchangeBytesMax);
 
     private SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint, int bytesMax)
     {
         if (!IsRunning || _isLeaving) return new SubmitResult(SubmitStatus.NotRunning, 0);
         if (payload.Length > bytesMax) return new SubmitResult(SubmitStatus.TooLarge, 0);
-        if (!_queue.TryAdd(_counter + 1, level, service, header, payload)) return new SubmitResult(SubmitStatus.QueueFull, 0);
-        _counter++;
-        if (latencyHint != LatencyHint.NoMemberWaits) _lastAwaited = _counter;
-        if (latencyHint == LatencyHint.AnyMemberWaits) _lastAwaitedElsewhere = _counter;
-        return new SubmitResult(SubmitStatus.Accepted, _counter);
+        if (!_sendQueue.TryAdd(_lastMessageCounter + 1, level, service, header, payload)) return new SubmitResult(SubmitStatus.QueueFull, 0);
+        _lastMessageCounter++;
+        if (latencyHint != LatencyHint.NoMemberWaits) _lastAwaitedCounter = _lastMessageCounter;
+        if (latencyHint == LatencyHint.AnyMemberWaits) _lastRemotelyAwaitedCounter = _lastMessageCounter;
+        return new SubmitResult(SubmitStatus.Accepted, _lastMessageCounter);
     }
 
     /// <summary>Ends a batch of submits. Sends the messages if this node holds the token, and otherwise requests the token.</summary>
-    public void OnSubmitted(Instant now, ITotemEffects effects)
+    public void FlushSubmittedMessages(Instant now, ITotemEffects effects)
     {
-        if (!IsRunning || HasSentLeave || _queue.IsEmpty || State != TotemState.Operational || MayDeferSend()) return;
-        if (_isHolding) SendWithHeldToken(now, mayLinger: true, effects);
+        if (!IsRunning || HasSentLeave || _sendQueue.IsEmpty || State != TotemState.Operational || MayDeferSend()) return;
+        if (_isHoldingToken) SendWithHeldToken(now, mayLinger: true, effects);
         else if (!_timers.IsArmed(TotemTimer.HoldCancel)) ScheduleTokenRequest(now, effects);
         CheckInvariants();
     }
 
     /// <summary>Reports that the requested reservation of ring sequence numbers is durable.</summary>
-    public void OnReserved(Instant now, ulong upTo, ITotemEffects effects)
+    public void OnRingSequenceReserved(Instant now, ulong upTo, ITotemEffects effects)
     {
-        _reservedUpTo = Math.Max(_reservedUpTo, upTo);
-        _reserving = 0;
-        EnsureReserved(effects);
+        _reservedRingSequence = Math.Max(_reservedRingSequence, upTo);
+        _pendingRingSequenceReservation = 0;
+        EnsureRingSequenceReserved(effects);
         if (IsRunning && State == TotemState.Gather) CheckConsensus(now, effects);
     }
 
     /// <summary>The highest ring sequence number known to this node.</summary>
-    public ulong HighestSequence => _ringSequenceMax;
+    public ulong HighestRingSequence => _ringSequenceMax;
 
     /// <summary>Ensures that all later rings have a higher sequence number than the given one, even after a restart.</summary>
     public void RaiseRingSequence(ulong sequence, ITotemEffects effects) => ObserveRingSequence(Math.Min(sequence, RingSequenceLimit), effects);
@@ -190,8 +190,8 @@ public sealed partial class TotemNode
     public void OnStall(Instant now, TimeSpan stall, bool isLong, ITotemEffects effects)
     {
         if (!IsRunning || HasSentLeave) return;
-        effects.LogEvent(new TotemLogEvent.Stalled(stall, isLong));
-        _timers.Postpone(now + StallGrace);
+        effects.LogEvent(new TotemLogEvent.LocalNodeStalled(stall, isLong));
+        _timers.PostponeAllUntil(now + StallGracePeriod);
         if (isLong && !_isLeaving) EnterGather(now, GatherReason.OwnStall, null, effects);
     }
 
@@ -202,35 +202,35 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Sets the size of the largest packet that fits in one datagram.</summary>
-    public void OnFrameLimit(int frameBytes) => _frameBytes = Math.Min(frameBytes, FrameBytesMax);
+    public void SetFrameSizeLimit(int frameBytes) => _frameBytes = Math.Min(frameBytes, FrameBytesMax);
 
     /// <summary>The delay of overdue timers after a stall, which lets the host read its sockets before anything is declared lost.</summary>
-    private static readonly TimeSpan StallGrace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan StallGracePeriod = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The maximum frame size in bytes. Larger frames would not fit in the pool's buffers.</summary>
     private const int FrameBytesMax = 60_000;
 
     /// <summary>The number of ring sequence numbers reserved on disk at a time. The next block is requested when half a block remains.</summary>
-    public const ulong ReservationBlock = 1024;
+    public const ulong RingSequenceBlockSize = 1024;
 
-    private void EnsureReserved(ITotemEffects effects)
+    private void EnsureRingSequenceReserved(ITotemEffects effects)
     {
-        if (_reserving != 0 || _reservedUpTo >= _ringSequenceMax + (ReservationBlock / 2)) return;
-        _reserving = _ringSequenceMax + ReservationBlock;
-        effects.Reserve(_reserving);
+        if (_pendingRingSequenceReservation != 0 || _reservedRingSequence >= _ringSequenceMax + (RingSequenceBlockSize / 2)) return;
+        _pendingRingSequenceReservation = _ringSequenceMax + RingSequenceBlockSize;
+        effects.Reserve(_pendingRingSequenceReservation);
     }
 
     private void ObserveRingSequence(ulong sequence, ITotemEffects effects)
     {
         if (sequence <= _ringSequenceMax) return;
         _ringSequenceMax = sequence;
-        EnsureReserved(effects);
+        EnsureRingSequenceReserved(effects);
     }
 
     private void ReportMalformed(int peer, string description, ITotemEffects effects)
     {
-        Counters.Malformed++;
-        effects.LogEvent(new TotemLogEvent.Malformed(_nodes[peer], description));
+        Counters.MalformedPackets++;
+        effects.LogEvent(new TotemLogEvent.MalformedPacketDropped(_nodes[peer], description));
     }
 
     private void ChangeState(TotemState to, ITotemEffects effects)
@@ -238,13 +238,13 @@ public sealed partial class TotemNode
         if (State == to) return;
         var from = State;
         State = to;
-        effects.LogEvent(new TotemLogEvent.StateChanged(from, to, to == TotemState.Commit || to == TotemState.Recovery ? _commit.Ring : _ring));
+        effects.LogEvent(new TotemLogEvent.StateChanged(from, to, to == TotemState.Commit || to == TotemState.Recovery ? _commitToken.Ring : _ring));
     }
 
     private int Successor(NodeSet members)
     {
-        var next = members.NextFrom(_self + 1);
-        return next >= 0 ? next : members.First;
+        var next = members.NextPositionFrom(_self + 1);
+        return next >= 0 ? next : members.FirstPosition;
     }
 
     private int Predecessor(NodeSet members)
@@ -256,10 +256,10 @@ public sealed partial class TotemNode
 
     private void CheckInvariants()
     {
-        Invariant.Holds(_window.Aru <= _window.High && _window.Released <= _window.Delivered, "TOTEM-4", $"aru {_window.Aru}, high {_window.High}, released {_window.Released}, delivered {_window.Delivered}");
+        Invariant.Holds(_window.Aru <= _window.HighestSeq && _window.ReleasedSeq <= _window.DeliveredSeq, "TOTEM-4", $"aru {_window.Aru}, high {_window.HighestSeq}, released {_window.ReleasedSeq}, delivered {_window.DeliveredSeq}");
         if (State != TotemState.Operational) return;
         Invariant.Holds(_members.Contains(_self) && _view is not null, "TOTEM-5", $"node {_self} of {_members.Count} members");
-        Invariant.Holds(_window.Delivered <= _window.Aru, "TOTEM-6", $"delivered {_window.Delivered}, aru {_window.Aru}");
-        Invariant.Holds(_ring.Sequence <= _reservedUpTo, "TOTEM-7", $"ring {_ring.Sequence}, reserved {_reservedUpTo}");
+        Invariant.Holds(_window.DeliveredSeq <= _window.Aru, "TOTEM-6", $"delivered {_window.DeliveredSeq}, aru {_window.Aru}");
+        Invariant.Holds(_ring.Sequence <= _reservedRingSequence, "TOTEM-7", $"ring {_ring.Sequence}, reserved {_reservedRingSequence}");
     }
 }

@@ -8,7 +8,7 @@ namespace Membership.Web;
 /// </remarks>
 public static class Redaction
 {
-    private static readonly HashSet<string> PublicProblems =
+    private static readonly HashSet<string> PublicProblemKinds =
     [
         "no-quorum", "ring-stalled", "ring-forming", "link-down", "link-narrow", "wrong-key",
         "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby",
@@ -17,13 +17,13 @@ public static class Redaction
         "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable",
     ];
 
-    private static readonly HashSet<string> PublicEvents = ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
+    private static readonly HashSet<string> PublicEventKinds = ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
 
     /// <summary>Returns the problem unchanged if its kind is public. Otherwise returns a copy that states only its kind and subject.</summary>
     public static Problem Redact(Problem problem)
     {
         var kind = problem.Id.Split(':')[0];
-        if (PublicProblems.Contains(kind)) return problem;
+        if (PublicProblemKinds.Contains(kind)) return problem;
         var isResource = kind.StartsWith("resource-", StringComparison.Ordinal);
         return new Problem
         {
@@ -42,7 +42,7 @@ public static class Redaction
         Reason = "",
         Text = historyEvent.Kind switch
         {
-            var kind when PublicEvents.Contains(kind) => historyEvent.Text,
+            var kind when PublicEventKinds.Contains(kind) => historyEvent.Text,
             "operator" => "an operator ran a command",
             "files" => "the configuration changed",
             "lock" => "the locks of a lost node were released",

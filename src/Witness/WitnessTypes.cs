@@ -46,7 +46,7 @@ public readonly record struct WeightedMember(NodeId Node, ulong Incarnation, ulo
 /// <param name="PrimaryEpoch">The epoch of the last primary view that the node was in.</param>
 /// <param name="Heuristics">The heuristics result for this view.</param>
 /// <param name="Since">The time at which this node first reported this ring.</param>
-public sealed record NodeReport(
+public sealed record WitnessNodeReport(
     NodeId Node,
     ulong Incarnation,
     RingId Ring,
@@ -69,7 +69,7 @@ public sealed record NodeReport(
 /// <param name="Members">The ring's members.</param>
 /// <param name="Epoch">The grant number.</param>
 /// <param name="Era">The lowest era that the ring's replicated tables may use.</param>
-public sealed record Grant(RingId Ring, IReadOnlyList<ViewMember> Members, ulong Epoch, ulong Era);
+public sealed record WitnessVoteGrant(RingId Ring, IReadOnlyList<ViewMember> Members, ulong Epoch, ulong Era);
 
 /// <summary>A grant that was sent to a node and that may still be relied on.</summary>
 /// <param name="Node">The node that received the grant.</param>
@@ -79,7 +79,7 @@ public sealed record Grant(RingId Ring, IReadOnlyList<ViewMember> Members, ulong
 public sealed record OutstandingGrant(NodeId Node, RingId Ring, IReadOnlyList<ViewMember> Members, Instant Until);
 
 /// <summary>The complete input of a witness decision.</summary>
-public sealed record WitnessSnapshot
+public sealed record WitnessDecisionInput
 {
     /// <summary>The algorithm that chooses among the partitions.</summary>
     public required WitnessAlgorithm Algorithm { get; init; }
@@ -88,25 +88,25 @@ public sealed record WitnessSnapshot
     public WitnessTieBreaker TieBreaker { get; init; } = WitnessTieBreaker.Lowest;
 
     /// <summary>The settling time, within which the members of a view detect a failed member.</summary>
-    public required TimeSpan Settle { get; init; }
+    public required TimeSpan SettleTime { get; init; }
 
     /// <summary>How long to wait for the remaining members of a dead ring to report. A live node reports within this time after the others. A host that lost power neither reports nor closes its connection.</summary>
     public required TimeSpan ReportTimeout { get; init; }
 
     /// <summary>The latest report of each node that has a session and has reported, in ascending node order.</summary>
-    public required IReadOnlyList<NodeReport> Reports { get; init; }
+    public required IReadOnlyList<WitnessNodeReport> Reports { get; init; }
 
     /// <summary>The current or most recent grant; null if none is known.</summary>
-    public Grant? Holder { get; init; }
+    public WitnessVoteGrant? LatestGrant { get; init; }
 
     /// <summary>The grants that nodes may still rely on.</summary>
-    public IReadOnlyList<OutstandingGrant> Outstanding { get; init; } = [];
+    public IReadOnlyList<OutstandingGrant> OutstandingGrants { get; init; } = [];
 
     /// <summary>The rings in which a member has the highest voting configuration number known to the witness. Only these are eligible. Null if the configuration has never changed.</summary>
     public IReadOnlySet<RingId>? UpToDateRings { get; init; }
 }
 
-/// <summary>The result of <see cref="WitnessRule"/>: which ring gets the votes.</summary>
+/// <summary>The result of <see cref="WitnessVoteRule"/>: which ring gets the votes.</summary>
 /// <param name="Ring">The ring that is granted the votes now; null if none is.</param>
 /// <param name="WaitingRing">The ring that would get the votes but must wait until <paramref name="RecheckAt"/>. Its members keep any current grant until then.</param>
 /// <param name="IsAwaitingReports">True if reports are still missing, so no ring is refused yet.</param>

@@ -10,11 +10,11 @@ using Membership.Totem;
 namespace Membership.Ideal;
 
 /// <summary>A scheduled event: the arrival of a datagram in a pooled buffer or, if there is no buffer, the completion of a disk write.</summary>
-internal readonly record struct Arrival(NodeId From, NodeId To, LinkId Link, byte[]? Buffer, int Length, Action? Written = null);
+internal readonly record struct ScheduledIoEvent(NodeId From, NodeId To, LinkId Link, byte[]? Buffer, int Length, Action? Written = null);
 
 /// <summary>A few complete nodes on virtual time. The network loses packets only between nodes that a test disconnects, and disk writes take no time. For seeded fault injection, use tests/support/Virtual.</summary>
 /// <remarks>The cluster allocates nothing after warm-up, so that tests can measure the allocations of the nodes.</remarks>
-internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdealNetwork where THost : IdealHost
+internal abstract class IdealCluster<THost> : DiscreteEventScheduler<THost, ScheduledIoEvent>, IIdealNetwork where THost : IdealHost
 {
     private const int InitialBufferCount = 512;
     private const int DatagramBytesMax = 9000;
@@ -37,37 +37,37 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
     /// <summary>The directed node pairs whose packets are dropped, as zero-based positions in the node table.</summary>
     public HashSet<(int From, int To)> BlockedPairs { get; } = [];
 
-    public long Datagrams { get; private set; }
+    public long DatagramCount { get; private set; }
 
     public THost this[int number] => Nodes[number - 1];
 
     /// <summary>Starts all nodes and runs until each has installed a view of all of them.</summary>
-    public void Form()
+    public void StartAndFormRing()
     {
         foreach (var node in Nodes) node.Start();
-        if (!RunUntil(() => Nodes.TrueForAll(node => node.Core.State == TotemState.Operational && node.Core.View?.Members.Count == Nodes.Count), TimeSpan.FromSeconds(2)))
+        if (!RunUntil(() => Nodes.TrueForAll(node => node.Core.RingState == TotemState.Operational && node.Core.View?.Members.Count == Nodes.Count), TimeSpan.FromSeconds(2)))
             throw new InvalidOperationException("the nodes did not form a common view");
     }
 
     public virtual void SendDatagram(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
     {
         if (BlockedPairs.Contains((from.Value - 1, to.Value - 1))) return;
-        Datagrams++;
+        DatagramCount++;
         var buffer = _buffers.TryPop(out var free) ? free : new byte[DatagramBytesMax];
         datagram.CopyTo(buffer);
-        Schedule(HopLatency, new Arrival(from, to, link, buffer, datagram.Length));
+        Schedule(HopLatency, new ScheduledIoEvent(from, to, link, buffer, datagram.Length));
     }
 
-    public void Write(NodeId node, Action written) => Schedule(TimeSpan.Zero, new Arrival(node, node, default, null, 0, written));
+    public void Write(NodeId node, Action written) => Schedule(TimeSpan.Zero, new ScheduledIoEvent(node, node, default, null, 0, written));
 
     /// <summary>Disposes all nodes and returns the buffers to the shared pool for the next cluster.</summary>
     protected void DisposeNodes()
     {
         foreach (var node in Nodes) node.Core.Dispose();
-        foreach (var buffer in Pending.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) SharedBufferPool.Push(buffer);
+        foreach (var buffer in PendingEvents.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) SharedBufferPool.Push(buffer);
     }
 
-    protected override void RunEvent(Arrival scheduledEvent)
+    protected override void RunEvent(ScheduledIoEvent scheduledEvent)
     {
         var host = this[scheduledEvent.To.Value];
         if (host.IsUp && scheduledEvent.Written is { } written) written();
@@ -141,26 +141,26 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
 
     public void PersistQuorum(QuorumRecord record) => network.Write(id, () => Core.OnQuorumPersisted(Now, record, this));
 
-    public void PersistTables(TableRecord record) => network.Write(id, () => Core.OnTablesPersisted(Now, record, this));
+    public void PersistTables(PersistedTableState record) => network.Write(id, () => Core.OnTablesPersisted(Now, record, this));
 
-    public void Reserve(ulong upTo) => network.Write(id, () => Core.OnReserved(Now, upTo, this));
+    public void ReserveRingSequence(ulong upTo) => network.Write(id, () => Core.OnReserved(Now, upTo, this));
 
-    public virtual void Neighbours(NodeSet neighbours)
+    public virtual void NeighboursChanged(NodeSet neighbours)
     {
         // The ideal cluster does not simulate tripwire connections.
     }
 
-    public virtual void DiscardReceived()
+    public virtual void DiscardReceivedDatagrams()
     {
         // The ideal cluster has no socket buffers, so there is nothing to discard.
     }
 
-    public virtual void Left() => HasLeft = true;
+    public virtual void LeaveCompleted() => HasLeft = true;
 
     /// <summary>Creates the node's protocol stack, with one vote per voter.</summary>
-    protected void Build(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
+    protected void BuildProtocolStack(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
     {
-        var quorum = new QuorumOptions { Self = id, Voters = [.. voters.Nodes(voters.All).Select(static node => new Voter(node, 1))] };
+        var quorum = new QuorumOptions { Self = id, Voters = [.. voters.ToNodeIds(voters.All).Select(static node => new Voter(node, 1))] };
         Core = new MembershipNode(new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Incarnation, 0, 2048, seed), ciphers);
     }
 }

@@ -16,47 +16,47 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
     ];
 
     /// <summary>The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources.</summary>
-    public static IReadOnlyList<FailoverSystem> WithResourceGroups { get; } = [new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive)];
+    public static IReadOnlyList<FailoverSystem> ResourceGroupSystems { get; } = [new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive)];
 
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>
     public abstract IReadOnlyList<(string File, string Package)> RequiredFiles { get; }
 
     /// <summary>The number of virtual IPs that the machines share.</summary>
-    public int AddressCount { get; init; } = 1;
+    public int VirtualIpCount { get; init; } = 1;
 
     /// <summary>Returns this system configured for a setup, or null if it is not measured in that setup.</summary>
-    public virtual FailoverSystem? ForSetup(Setup setup) => setup == Setup.Default ? this : null;
+    public virtual FailoverSystem? ForSetup(ClusterSetupKind setup) => setup == ClusterSetupKind.Default ? this : null;
 
     /// <summary>How long the owner must have been powered on before a failure may be injected.</summary>
     public virtual TimeSpan MinimumUptime => TimeSpan.Zero;
 
     /// <summary>Writes the configuration to a machine's disk.</summary>
-    public abstract void Install(TestBed bed, Machine machine);
+    public abstract void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine);
 
     /// <summary>Returns the shell script that starts the system on a machine.</summary>
-    public abstract string GetBootScript(TestBed bed, Machine machine);
+    public abstract string GetBootScript(FailoverTestBed bed, EmulatedMachine machine);
 
     /// <summary>Completes the configuration. Called once, after all machines of a new test bed are powered on.</summary>
-    public virtual Task PrepareAsync(TestBed bed, CancellationToken cancellationToken) => Task.CompletedTask;
+    public virtual Task PrepareAsync(FailoverTestBed bed, CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Returns whether all machines have joined the cluster and no further change of owner is expected. Called when <paramref name="owner"/> is the only responder.</summary>
-    public abstract bool IsSettled(TestBed bed, Machine owner);
+    public abstract bool IsSettled(FailoverTestBed bed, EmulatedMachine owner);
 
     /// <summary>Moves the virtual IP to another machine as an operator would. Returns when the command exits.</summary>
-    public abstract void Move(TestBed bed, Machine owner);
+    public abstract void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner);
 
-    /// <summary>Removes any constraint that <see cref="Move"/> left behind.</summary>
-    public virtual void AfterMove(TestBed bed, Machine previousOwner)
+    /// <summary>Removes any constraint that <see cref="MoveVirtualIp"/> left behind.</summary>
+    public virtual void ClearMoveConstraint(FailoverTestBed bed, EmulatedMachine previousOwner)
     {
     }
 
     /// <summary>Returns the ids of the processes that make up the system's daemon.</summary>
-    public virtual IReadOnlyList<int> GetDaemonProcesses(Machine machine) => machine.ListProcesses();
+    public virtual IReadOnlyList<int> GetDaemonProcesses(EmulatedMachine machine) => machine.ListProcesses();
 
     /// <summary>Shuts the system down cleanly on a machine, by sending SIGTERM to the daemon's first process.</summary>
-    protected void Stop(Machine machine)
+    protected void Stop(EmulatedMachine machine)
     {
         var daemon = GetDaemonProcesses(machine);
-        Native.Signal(daemon.Count > 0 ? daemon.Min() : throw new CommandFailedException($"no daemon is running on {machine.Name}"), Native.SignalTerminate);
+        LinuxSystemCalls.Signal(daemon.Count > 0 ? daemon.Min() : throw new CommandFailedException($"no daemon is running on {machine.Name}"), LinuxSystemCalls.SignalTerminate);
     }
 }

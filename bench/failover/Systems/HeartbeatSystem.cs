@@ -8,33 +8,33 @@ internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbea
     public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
         [("/usr/libexec/heartbeat/heartbeat", "heartbeat"), ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents")];
 
-    public override void Install(TestBed bed, Machine machine)
+    public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
-        machine.Write("/ha.cf", $"""
+        machine.WriteFile("/ha.cf", $"""
             logfile /var/log/ha-log
             keepalive 1
             deadtime 5
             initdead 10
-            {string.Join('\n', bed.Machines.Select(node => $"ucast l0 {VirtualNetwork.Address(node.Host)}"))}
+            {string.Join('\n', bed.Machines.Select(node => $"ucast l0 {VirtualNetwork.Address(node.HostNumber)}"))}
             auto_failback off
             realtime off
             node {string.Join(' ', bed.Machines.Select(node => node.Name))}
 
             """);
-        machine.Write("/haresources", $"{bed.Machines[0].Name} IPaddr2::{bed.Addresses[0]}/24/l0\n");
-        machine.Write("/authkeys", "auth 1\n1 sha1 bench\n");
+        machine.WriteFile("/haresources", $"{bed.Machines[0].Name} IPaddr2::{bed.VirtualIps[0]}/24/l0\n");
+        machine.WriteFile("/authkeys", "auth 1\n1 sha1 bench\n");
     }
 
-    public override string GetBootScript(TestBed bed, Machine machine) => """
+    public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) => """
         mkdir -p /run/heartbeat/ccm /run/heartbeat/dopd /run/resource-agents
         chown hacluster:haclient /run/heartbeat /run/heartbeat/ccm /run/heartbeat/dopd
         cp "$2/ha.cf" "$2/haresources" "$2/authkeys" /etc/ha.d
         /usr/libexec/heartbeat/heartbeat
         """;
 
-    public override bool IsSettled(TestBed bed, Machine owner) => bed.Machines.All(machine =>
-        machine.Run($"for node in {string.Join(' ', bed.Machines.Select(node => node.Name))}; do cl_status nodestatus $node; done; cl_status rscstatus").Split('\n', StringSplitOptions.RemoveEmptyEntries)
+    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => bed.Machines.All(machine =>
+        machine.RunShellCommand($"for node in {string.Join(' ', bed.Machines.Select(node => node.Name))}; do cl_status nodestatus $node; done; cl_status rscstatus").Split('\n', StringSplitOptions.RemoveEmptyEntries)
             is ["active", "active", not "transition"]);
 
-    public override void Move(TestBed bed, Machine owner) => owner.Run("/usr/share/heartbeat/hb_standby all");
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => owner.RunShellCommand("/usr/share/heartbeat/hb_standby all");
 }

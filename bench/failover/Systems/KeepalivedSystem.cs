@@ -7,33 +7,33 @@ internal sealed record KeepalivedSystem(bool IsFast)
 {
     public override IReadOnlyList<(string File, string Package)> RequiredFiles => [("/usr/sbin/keepalived", "keepalived")];
 
-    public override FailoverSystem ForSetup(Setup setup) => setup == Setup.ManyAddresses ? this with { AddressCount = Failure.ManyAddressCount } : this;
+    public override FailoverSystem ForSetup(ClusterSetupKind setup) => setup == ClusterSetupKind.ManyAddresses ? this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount } : this;
 
-    public override void Install(TestBed bed, Machine machine) => machine.Write("/keepalived.conf", $$"""
+    public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine) => machine.WriteFile("/keepalived.conf", $$"""
         global_defs {
             router_id {{machine.Name}}
             vrrp_version {{(IsFast ? 3 : 2)}}
         }
         vrrp_instance web {
-            state {{(machine.Host == 1 ? "MASTER" : "BACKUP")}}
+            state {{(machine.HostNumber == 1 ? "MASTER" : "BACKUP")}}
             interface l0
             virtual_router_id 51
-            priority {{(machine.Host == 1 ? 150 : 100)}}
+            priority {{(machine.HostNumber == 1 ? 150 : 100)}}
             advert_int {{(IsFast ? "0.1" : "1")}}
             virtual_ipaddress {
-                {{bed.Addresses[0]}}/24
+                {{bed.VirtualIps[0]}}/24
             }
             virtual_ipaddress_excluded {
-                {{string.Join("\n        ", bed.Addresses.Skip(1).Select(address => $"{address}/24"))}}
+                {{string.Join("\n        ", bed.VirtualIps.Skip(1).Select(address => $"{address}/24"))}}
             }
         }
 
         """);
 
-    public override string GetBootScript(TestBed bed, Machine machine) =>
-        $"keepalived --vrrp --dont-fork --log-console --use-file '{machine.Folder}/keepalived.conf' >> /var/log/keepalived.log 2>&1 &";
+    public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
+        $"keepalived --vrrp --dont-fork --log-console --use-file '{machine.DiskDirectory}/keepalived.conf' >> /var/log/keepalived.log 2>&1 &";
 
-    public override bool IsSettled(TestBed bed, Machine owner) => owner.Host == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
+    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => owner.HostNumber == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
 
-    public override void Move(TestBed bed, Machine owner) => Stop(owner);
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => Stop(owner);
 }

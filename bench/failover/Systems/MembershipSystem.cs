@@ -22,7 +22,7 @@ internal enum ResourceGroupKind
 internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group = ResourceGroupKind.None)
     : FailoverSystem($"membership-{Timing}{FormatNameSuffix(Group)}", $"Membership, profile {Timing}, majority of three machines{FormatTitleSuffix(Group)}", MachineCount: 3)
 {
-    private const string AddressResource = "web-ip";
+    private const string VirtualIpResourceName = "web-ip";
 
     /// <summary>Whether the cluster has two nodes that both serve the virtual IP during a partition.</summary>
     public bool IsTwoNode { get; init; }
@@ -30,16 +30,16 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     /// <summary>Whether each machine has a fence device and the virtual IP is exclusive.</summary>
     public bool HasFenceDevices { get; init; }
 
-    public override FailoverSystem? ForSetup(Setup setup) => setup switch
+    public override FailoverSystem? ForSetup(ClusterSetupKind setup) => setup switch
     {
-        Setup.TwoNodeServeBoth when Group == ResourceGroupKind.None => this with { MachineCount = 2, IsTwoNode = true },
-        Setup.ManyAddresses when Group == ResourceGroupKind.None => this with { AddressCount = Failure.ManyAddressCount },
-        Setup.FenceDevices when Group == ResourceGroupKind.None => this with { HasFenceDevices = true },
+        ClusterSetupKind.TwoNodeServeBoth when Group == ResourceGroupKind.None => this with { MachineCount = 2, IsTwoNode = true },
+        ClusterSetupKind.ManyAddresses when Group == ResourceGroupKind.None => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
+        ClusterSetupKind.FenceDevices when Group == ResourceGroupKind.None => this with { HasFenceDevices = true },
         _ => base.ForSetup(setup),
     };
 
     /// <summary>The name of the first resource of the group. The other resources are colocated with it.</summary>
-    private string FirstResource => Group == ResourceGroupKind.None ? AddressResource : "one";
+    private string FirstResourceName => Group == ResourceGroupKind.None ? VirtualIpResourceName : "one";
 
     /// <summary>The build to run, or null for the build of this clone.</summary>
     public BuildExecutables? Build { get; init; }
@@ -51,10 +51,10 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     /// <summary>The minimum uptime before a failure. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the rounds must not trigger that.</summary>
     public override TimeSpan MinimumUptime => TimeSpan.FromSeconds(5.5);
 
-    public override void Install(TestBed bed, Machine machine)
+    public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
-        var nodes = bed.Machines.Select(node => $"  - {{ name: {node.Name}, id: {node.Host}, links: [\"{VirtualNetwork.Address(node.Host)}:5405\"]{(HasFenceDevices ? FormatFenceConfiguration(node) : "")} }}");
-        machine.Write("/membership.yaml", $$"""
+        var nodes = bed.Machines.Select(node => $"  - {{ name: {node.Name}, id: {node.HostNumber}, links: [\"{VirtualNetwork.Address(node.HostNumber)}:5405\"]{(HasFenceDevices ? FormatFenceConfiguration(node) : "")} }}");
+        machine.WriteFile("/membership.yaml", $$"""
             cluster: bench
             key_file: cluster.key
             timing: {{Timing}}
@@ -65,19 +65,19 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
               {{FormatResources(bed)}}
 
             """);
-        machine.Write("/dead", "on off\n");   // The fake fence device only reports the power state. Its "on" and "off" actions fail.
-        machine.Write("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");
+        machine.WriteFile("/dead", "on off\n");   // The fake fence device only reports the power state. Its "on" and "off" actions fail.
+        machine.WriteFile("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");
     }
 
-    public override string GetBootScript(TestBed bed, Machine machine) =>
-        $"'{EffectiveBuild.Daemon}' --config '{machine.Folder}/membership.yaml' --node {machine.Name} --state-dir '{machine.Folder}/state' --socket '{machine.Folder}/api.sock' >> /var/log/membershipd.log 2>&1 &";
+    public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
+        $"'{EffectiveBuild.DaemonPath}' --config '{machine.DiskDirectory}/membership.yaml' --node {machine.Name} --state-dir '{machine.DiskDirectory}/state' --socket '{machine.DiskDirectory}/api.sock' >> /var/log/membershipd.log 2>&1 &";
 
     /// <summary>Returns only membershipd. The keeper is a separate program that must survive the failure, because it releases the resources.</summary>
-    public override IReadOnlyList<int> GetDaemonProcesses(Machine machine) => machine.ListProcesses("membershipd");
+    public override IReadOnlyList<int> GetDaemonProcesses(EmulatedMachine machine) => machine.ListProcesses("membershipd");
 
-    public override bool IsSettled(TestBed bed, Machine owner) => CountViewMembers(owner) == MachineCount;
+    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => CountViewMembers(owner) == MachineCount;
 
-    public override void Move(TestBed bed, Machine owner) => RunMbr(owner, $"resource move {FirstResource} {bed.Machines[owner.Host % MachineCount].Name}");
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => RunMbr(owner, $"resource move {FirstResourceName} {bed.Machines[owner.HostNumber % MachineCount].Name}");
 
     private static string FormatNameSuffix(ResourceGroupKind group) => group == ResourceGroupKind.None ? "" : $"-{group.ToString().ToLowerInvariant()}-group";
 
@@ -88,15 +88,15 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         _ => "; the virtual IP is colocated with three processes, all exclusive",
     };
 
-    private static string FormatFenceConfiguration(Machine machine) =>
-        $", fence: {{ agent: {DaemonProgram.RepositoryRoot}/tests/support/StandIns/fence_standin, cuts: power, ip: {machine.Name}, plug: 1, state_dir: {machine.Folder} }}";
+    private static string FormatFenceConfiguration(EmulatedMachine machine) =>
+        $", fence: {{ agent: {ExecutablesUnderTest.RepositoryRoot}/tests/support/StandIns/fence_standin, cuts: power, ip: {machine.Name}, plug: 1, state_dir: {machine.DiskDirectory} }}";
 
-    private string FormatResources(TestBed bed)
+    private string FormatResources(FailoverTestBed bed)
     {
-        var address = $"- {{ name: {AddressResource}, type: ip, address: {bed.Addresses[0]}/24";
+        var address = $"- {{ name: {VirtualIpResourceName}, type: ip, address: {bed.VirtualIps[0]}/24";
         if (IsTwoNode) return address + ", split: serve-both }";
         // Keep all virtual IPs on one machine. Without a preference they would be spread across the cluster.
-        if (AddressCount > 1) return string.Join("\n  ", bed.Addresses.Select((each, index) => $"- {{ name: {AddressResource}-{index}, type: ip, address: {each}/24, prefer: [{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
+        if (VirtualIpCount > 1) return string.Join("\n  ", bed.VirtualIps.Select((each, index) => $"- {{ name: {VirtualIpResourceName}-{index}, type: ip, address: {each}/24, prefer: [{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
         if (Group == ResourceGroupKind.None) return address + (HasFenceDevices ? ", exclusive: true }" : " }");
         var isExclusive = Group == ResourceGroupKind.Exclusive ? ", exclusive: true" : "";
         string[] programs = ["one", "two", "three"];
@@ -104,7 +104,7 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         return string.Join("\n  ", [.. lines, $"{address}, with: {programs[^1]}{isExclusive} }}"]);
     }
 
-    private int CountViewMembers(Machine machine)
+    private int CountViewMembers(EmulatedMachine machine)
     {
         if (RunMbr(machine, "status --json") is not { Length: > 0 } output) return 0;
         using var status = JsonDocument.Parse(output);
@@ -112,5 +112,5 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     }
 
     /// <summary>Runs <c>mbr</c> on a machine and returns its output, which is empty if the daemon does not respond.</summary>
-    private string RunMbr(Machine machine, string command) => machine.Run($"'{EffectiveBuild.Cli}' {command} --socket '{machine.Folder}/api.sock'");
+    private string RunMbr(EmulatedMachine machine, string command) => machine.RunShellCommand($"'{EffectiveBuild.CliPath}' {command} --socket '{machine.DiskDirectory}/api.sock'");
 }

@@ -5,7 +5,7 @@ namespace Membership.Bench.Failover.Systems;
 /// <summary>Pacemaker on corosync, with fencing disabled because the test bed has no fence device for it.</summary>
 internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemaker with corosync, token 1 s, no fencing, majority of three machines", MachineCount: 3)
 {
-    private const string Resource = "web-ip";
+    private const string VirtualIpResourceName = "web-ip";
 
     private static readonly TimeSpan FirstElectionTimeout = TimeSpan.FromSeconds(60);
 
@@ -15,10 +15,10 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
         ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents"),
     ];
 
-    public override void Install(TestBed bed, Machine machine)
+    public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
-        var nodes = bed.Machines.Select(node => $"    node {{\n        name: {node.Name}\n        nodeid: {node.Host}\n        ring0_addr: {VirtualNetwork.Address(node.Host)}\n    }}");
-        machine.Write("/corosync.conf", $$"""
+        var nodes = bed.Machines.Select(node => $"    node {{\n        name: {node.Name}\n        nodeid: {node.HostNumber}\n        ring0_addr: {VirtualNetwork.Address(node.HostNumber)}\n    }}");
+        machine.WriteFile("/corosync.conf", $$"""
             totem {
                 version: 2
                 cluster_name: bench
@@ -44,7 +44,7 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
             """);
     }
 
-    public override string GetBootScript(TestBed bed, Machine machine) => """
+    public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) => """
         mkdir -p /run/crm /run/resource-agents /var/log/pacemaker
         chown hacluster:haclient /run/crm
         cp "$2/corosync.conf" /etc/corosync
@@ -52,30 +52,30 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
         PCMK_logfile=/var/log/pacemaker/pacemaker.log PCMK_logfacility=none pacemakerd >> /var/log/pacemaker/pacemakerd.out 2>&1 &
         """;
 
-    public override async Task PrepareAsync(TestBed bed, CancellationToken cancellationToken)
+    public override async Task PrepareAsync(FailoverTestBed bed, CancellationToken cancellationToken)
     {
-        await TestBed.WaitUntilAsync("all nodes to be online in Pacemaker", FirstElectionTimeout, () => AreOnline(bed, bed.Machines[0]), cancellationToken, TestBed.SlowPollInterval);
-        bed.Machines[0].Run($"""
+        await FailoverTestBed.WaitUntilAsync("all nodes to be online in Pacemaker", FirstElectionTimeout, () => AreAllNodesOnline(bed, bed.Machines[0]), cancellationToken, FailoverTestBed.SlowPollInterval);
+        bed.Machines[0].RunShellCommand($"""
             crm_attribute --name stonith-enabled --update false
             crm_attribute --type rsc_defaults --name resource-stickiness --update 100
-            cibadmin --create --scope resources --xml-text '<primitive id="{Resource}" class="ocf" provider="heartbeat" type="IPaddr2">
-              <instance_attributes id="{Resource}-parameters">
-                <nvpair id="{Resource}-address" name="ip" value="{bed.Addresses[0]}"/>
-                <nvpair id="{Resource}-mask" name="cidr_netmask" value="24"/>
-                <nvpair id="{Resource}-card" name="nic" value="l0"/>
+            cibadmin --create --scope resources --xml-text '<primitive id="{VirtualIpResourceName}" class="ocf" provider="heartbeat" type="IPaddr2">
+              <instance_attributes id="{VirtualIpResourceName}-parameters">
+                <nvpair id="{VirtualIpResourceName}-address" name="ip" value="{bed.VirtualIps[0]}"/>
+                <nvpair id="{VirtualIpResourceName}-mask" name="cidr_netmask" value="24"/>
+                <nvpair id="{VirtualIpResourceName}-card" name="nic" value="l0"/>
               </instance_attributes>
-              <operations><op id="{Resource}-monitor" name="monitor" interval="10s"/></operations>
+              <operations><op id="{VirtualIpResourceName}-monitor" name="monitor" interval="10s"/></operations>
             </primitive>'
             """);
     }
 
-    public override bool IsSettled(TestBed bed, Machine owner) => AreOnline(bed, owner);
+    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => AreAllNodesOnline(bed, owner);
 
-    public override void Move(TestBed bed, Machine owner) =>
-        owner.Run($"crm_resource --resource {Resource} --move --node {bed.Machines[owner.Host % MachineCount].Name}");
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) =>
+        owner.RunShellCommand($"crm_resource --resource {VirtualIpResourceName} --move --node {bed.Machines[owner.HostNumber % MachineCount].Name}");
 
-    public override void AfterMove(TestBed bed, Machine previousOwner) => previousOwner.Run($"crm_resource --resource {Resource} --clear");
+    public override void ClearMoveConstraint(FailoverTestBed bed, EmulatedMachine previousOwner) => previousOwner.RunShellCommand($"crm_resource --resource {VirtualIpResourceName} --clear");
 
-    private static bool AreOnline(TestBed bed, Machine queriedMachine) =>
-        queriedMachine.Run("crm_mon --one-shot").Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
+    private static bool AreAllNodesOnline(FailoverTestBed bed, EmulatedMachine queriedMachine) =>
+        queriedMachine.RunShellCommand("crm_mon --one-shot").Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
 }

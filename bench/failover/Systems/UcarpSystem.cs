@@ -7,17 +7,17 @@ internal sealed record UcarpSystem() : FailoverSystem("ucarp", "ucarp, adverts e
 
     public override IReadOnlyList<(string File, string Package)> RequiredFiles => [("/usr/sbin/ucarp", "ucarp")];
 
-    public override void Install(TestBed bed, Machine machine)
+    public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
-        machine.Write("/up", "#!/bin/sh\nexec ip address add \"$2/24\" dev \"$1\"\n", ExecutableMode);
-        machine.Write("/down", "#!/bin/sh\nexec ip address delete \"$2/24\" dev \"$1\"\n", ExecutableMode);
+        machine.WriteFile("/up", "#!/bin/sh\nexec ip address add \"$2/24\" dev \"$1\"\n", ExecutableMode);
+        machine.WriteFile("/down", "#!/bin/sh\nexec ip address delete \"$2/24\" dev \"$1\"\n", ExecutableMode);
     }
 
-    public override string GetBootScript(TestBed bed, Machine machine) =>
-        $"ucarp --interface=l0 --srcip=\"$3\" --vhid=1 --pass=bench --addr={bed.Addresses[0]} --shutdown {(machine.Host == 1 ? "--preempt" : "--advskew=100")} "
-        + $"--upscript='{machine.Folder}/up' --downscript='{machine.Folder}/down' >> /var/log/ucarp.log 2>&1 &";
+    public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
+        $"ucarp --interface=l0 --srcip=\"$3\" --vhid=1 --pass=bench --addr={bed.VirtualIps[0]} --shutdown {(machine.HostNumber == 1 ? "--preempt" : "--advskew=100")} "
+        + $"--upscript='{machine.DiskDirectory}/up' --downscript='{machine.DiskDirectory}/down' >> /var/log/ucarp.log 2>&1 &";
 
-    public override bool IsSettled(TestBed bed, Machine owner) => owner.Host == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
+    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => owner.HostNumber == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
 
-    public override void Move(TestBed bed, Machine owner) => Stop(owner);
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => Stop(owner);
 }

@@ -8,16 +8,16 @@ internal sealed class NamespaceInterface
 {
     public NamespaceInterface(string networkNamespace, string name)
     {
-        var lines = Command.Run("ip", "netns", "exec", networkNamespace, "cat", $"/sys/class/net/{name}/ifindex", $"/sys/class/net/{name}/address").Split('\n');
+        var lines = ExternalCommand.Run("ip", "netns", "exec", networkNamespace, "cat", $"/sys/class/net/{name}/ifindex", $"/sys/class/net/{name}/address").Split('\n');
         Index = int.Parse(lines[0], CultureInfo.InvariantCulture);
-        Address = Convert.FromHexString(lines[1].Replace(":", "", StringComparison.Ordinal));
+        MacAddress = Convert.FromHexString(lines[1].Replace(":", "", StringComparison.Ordinal));
     }
 
     /// <summary>The kernel's interface index.</summary>
     public int Index { get; }
 
     /// <summary>The interface's MAC address.</summary>
-    public byte[] Address { get; }
+    public byte[] MacAddress { get; }
 
     /// <summary>Reads the MAC address in the first six bytes as a number. The result is never 0 for a real interface.</summary>
     public static ulong ReadMacAddress(ReadOnlySpan<byte> bytes)

@@ -23,11 +23,11 @@ internal sealed class VirtualIpMonitor : IDisposable
 
     private readonly TimeSpan _pingInterval;
     private readonly IReadOnlyList<IPAddress> _addresses;
-    private readonly Socket _pings, _pingReplies, _arp;
+    private readonly Socket _pingSocket, _pingReplySocket, _arpSocket;
     private readonly byte[] _proberMac;
-    private readonly LinkEndPoint _broadcast;
+    private readonly LinkLayerEndPoint _broadcast;
     private readonly Thread[] _threads;
-    private readonly List<Ping> _sentPings = [];
+    private readonly List<PingRecord> _sentPings = [];
     private readonly List<ArpProbe> _arpProbes = [];
     private volatile bool _isStopped;
 
@@ -37,24 +37,24 @@ internal sealed class VirtualIpMonitor : IDisposable
     {
         _pingInterval = pingInterval;
         _addresses = addresses;
-        _pings = network.OpenSocket(client, SocketType.Raw, ProtocolType.Icmp);
-        _pingReplies = network.OpenSocket(client, SocketType.Raw, LinkEndPoint.Protocol(Ipv4), AddressFamily.Packet);
-        _arp = network.OpenSocket(arpProber, SocketType.Raw, LinkEndPoint.Protocol(Arp), AddressFamily.Packet);
-        var proberInterface = new NamespaceInterface(network.Namespace(arpProber), "l0");
-        _proberMac = proberInterface.Address;
-        _broadcast = new LinkEndPoint(proberInterface.Index, Arp);
+        _pingSocket = network.OpenSocket(client, SocketType.Raw, ProtocolType.Icmp);
+        _pingReplySocket = network.OpenSocket(client, SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Ipv4), AddressFamily.Packet);
+        _arpSocket = network.OpenSocket(arpProber, SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Arp), AddressFamily.Packet);
+        var proberInterface = new NamespaceInterface(network.GetNamespaceName(arpProber), "l0");
+        _proberMac = proberInterface.MacAddress;
+        _broadcast = new LinkLayerEndPoint(proberInterface.Index, Arp);
         _threads = [StartThread(SendPings), StartThread(ReadPingReplies), StartThread(SendArpProbes), StartThread(ReadArpReplies)];
     }
 
     /// <summary>Returns the pings and ARP probes sent since a timestamp, with the replies received so far.</summary>
-    public ProbeResults GetResultsSince(long at)
+    public VirtualIpProbeResults GetResultsSince(long at)
     {
-        Ping[] pings;
+        PingRecord[] pings;
         ArpProbe[] probes;
         var now = Stopwatch.GetTimestamp();
         lock (_sentPings) pings = [.. CollectionsMarshal.AsSpan(_sentPings)[First(_sentPings, ping => ping.SentAt >= at)..]];
         lock (_arpProbes) probes = [.. CollectionsMarshal.AsSpan(_arpProbes)[First(_arpProbes, probe => probe.SentAt >= at)..]];
-        return new ProbeResults(pings, probes, _addresses.Count, now);
+        return new VirtualIpProbeResults(pings, probes, _addresses.Count, now);
 
         static int First<T>(List<T> all, Predicate<T> isSince) => all.FindLastIndex(one => !isSince(one)) + 1;
     }
@@ -64,9 +64,9 @@ internal sealed class VirtualIpMonitor : IDisposable
     {
         _isStopped = true;
         foreach (var thread in _threads) thread.Join();
-        _pings.Dispose();
-        _pingReplies.Dispose();
-        _arp.Dispose();
+        _pingSocket.Dispose();
+        _pingReplySocket.Dispose();
+        _arpSocket.Dispose();
     }
 
     private static Thread StartThread(Action loop)
@@ -74,7 +74,7 @@ internal sealed class VirtualIpMonitor : IDisposable
         // Each loop gets a dedicated thread, because waiting for the thread pool would distort the timing.
         var thread = new Thread(() =>
         {
-            Priority.RaiseForCurrentThread();
+            SchedulingPriority.RaiseForCurrentThread();
             loop();
         })
         { IsBackground = true };
@@ -93,13 +93,13 @@ internal sealed class VirtualIpMonitor : IDisposable
             lock (_sentPings)
             {
                 (number, address) = ((uint)_sentPings.Count, _sentPings.Count % _addresses.Count);
-                _sentPings.Add(new Ping(address, Stopwatch.GetTimestamp(), 0, 0));
+                _sentPings.Add(new PingRecord(address, Stopwatch.GetTimestamp(), 0, 0));
             }
 
             BinaryPrimitives.WriteUInt16BigEndian(packet, EchoRequest);
             BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(2), Checksum(EchoRequest, number));
             BinaryPrimitives.WriteUInt32BigEndian(packet.AsSpan(4), number);   // Fills both the ICMP identifier and the sequence number.
-            _pings.SendTo(packet, new IPEndPoint(_addresses[address], 0));
+            _pingSocket.SendTo(packet, new IPEndPoint(_addresses[address], 0));
         });
     }
 
@@ -111,7 +111,7 @@ internal sealed class VirtualIpMonitor : IDisposable
         return (ushort)~((sum & 0xffff) + (sum >> 16));
     }
 
-    private void ReadPingReplies() => Read(_pingReplies, frame =>
+    private void ReadPingReplies() => ReceiveFrames(_pingReplySocket, frame =>
     {
         const byte Icmp = 1, EchoReply = 0;
         var packet = frame[EthernetHeaderBytes..];
@@ -154,11 +154,11 @@ internal sealed class VirtualIpMonitor : IDisposable
                 _arpProbes.Add(new ArpProbe(address, Stopwatch.GetTimestamp(), 0, 0));
             }
 
-            _arp.SendTo(frame, _broadcast);
+            _arpSocket.SendTo(frame, _broadcast);
         });
     }
 
-    private void ReadArpReplies() => Read(_arp, frame =>
+    private void ReadArpReplies() => ReceiveFrames(_arpSocket, frame =>
     {
         const ushort Reply = 2;
         if (frame.Length < EthernetHeaderBytes + ArpBytes) return;
@@ -195,7 +195,7 @@ internal sealed class VirtualIpMonitor : IDisposable
         }
     }
 
-    private void Read(Socket socket, ReadFrame read)
+    private void ReceiveFrames(Socket socket, FrameHandler read)
     {
         var frame = new byte[2048];
         while (!_isStopped)
@@ -203,5 +203,5 @@ internal sealed class VirtualIpMonitor : IDisposable
                 read(frame.AsSpan(0, socket.Receive(frame)));
     }
 
-    private delegate void ReadFrame(ReadOnlySpan<byte> frame);
+    private delegate void FrameHandler(ReadOnlySpan<byte> frame);
 }

@@ -3,15 +3,15 @@ using Membership.Namespaces;
 namespace Membership.Bench.Builds;
 
 /// <summary>The paths of the executables of one build.</summary>
-internal sealed record BuildExecutables(string Daemon, string Cli)
+internal sealed record BuildExecutables(string DaemonPath, string CliPath)
 {
     private static readonly string[] Programs = ["membershipd", "mbr", "membership-keeper"];
 
     /// <summary>The executables of this clone. They are rebuilt first if the sources are newer.</summary>
-    public static BuildExecutables Current => new(DaemonProgram.Daemon, DaemonProgram.Cli);
+    public static BuildExecutables Current => new(ExecutablesUnderTest.DaemonPath, ExecutablesUnderTest.CliPath);
 
     /// <summary>The version that <c>mbr --version</c> prints.</summary>
-    public string Version => Command.Run(Cli, "--version").Trim();
+    public string Version => ExternalCommand.Run(CliPath, "--version").Trim();
 
     /// <summary>Finds the executables in another clone of this repository.</summary>
     /// <exception cref="IncompleteBuildException">The directory is not a clone that has been built by running <c>./mbr</c>.</exception>

@@ -50,7 +50,7 @@ internal static class AuthCommands
     };
 
     /// <summary>Builds <c>mbr auth whoami</c>.</summary>
-    public static Command WhoAmI(CliHost host) =>
+    public static Command CreateWhoAmICommand(CliHost host) =>
         new Command("whoami", "Show your identity, your role and the rule that granted the role.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             var response = await QueryIdentityAsync(context, "", cancellationToken);
@@ -66,7 +66,7 @@ internal static class AuthCommands
         });
 
     /// <summary>Builds <c>mbr auth can-i</c>.</summary>
-    public static Command CanI(CliHost host)
+    public static Command CreateCanICommand(CliHost host)
     {
         var methodOrCommand = new Argument<string[]>("METHOD|VERB") { Description = "A gRPC method such as AdminService/SetVotes, or an mbr command such as: node stop.", Arity = ArgumentArity.OneOrMore };
         var command = new Command("can-i", "Check whether you may call a method or run a command. Exits 0 if allowed, 5 if denied.") { methodOrCommand };
@@ -102,7 +102,7 @@ internal static class AuthCommands
     private static async Task<WhoAmIResponse> QueryIdentityAsync(CommandContext context, string method, CancellationToken cancellationToken)
     {
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        return await context.WithinTimeoutAsync("reading your identity", token => daemon.CallAsync("Asking who one is", call => daemon.Admin.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token), cancellationToken);
+        return await context.WithinTimeoutAsync("reading your identity", token => daemon.CallAsync("Asking who one is", call => daemon.RawAdminService.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token), cancellationToken);
     }
 
     private static string FormatRole(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();

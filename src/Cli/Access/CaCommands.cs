@@ -13,12 +13,12 @@ internal static class CaCommands
 {
     private const string AuthorityFile = "ca.pem";
     private const string AuthorityKeyFile = "ca.key";
-    private const int DaysMax = 36500;
+    private const int ValidityDaysMax = 36500;
 
     private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     /// <summary>Builds <c>mbr ca init</c>.</summary>
-    public static Command Init(CliHost host)
+    public static Command CreateInitCommand(CliHost host)
     {
         var folder = CreateDirectoryOption();
         var name = new Option<string>("--name") { Description = "Name of the certificate authority.", HelpName = "NAME", DefaultValueFactory = static _ => "membership" };
@@ -39,7 +39,7 @@ internal static class CaCommands
     }
 
     /// <summary>Builds <c>mbr ca issue</c>.</summary>
-    public static Command Issue(CliHost host)
+    public static Command CreateIssueCommand(CliHost host)
     {
         var commonName = new Argument<string>("NAME") { Description = "Common name of the certificate: the node name, or the client name used in api.roles (cert:NAME)." };
         var folder = CreateDirectoryOption();
@@ -63,14 +63,14 @@ internal static class CaCommands
             var issued = CertificateAuthority.Issue(authority, use, name, subjectAlternativeNames, host.Time.GetUtcNow(), ReadLifetime(parse, days));
             var outputPath = parse.GetValue(output) ?? Path.Combine(parse.GetRequiredValue(folder), name);
             WriteKeyAndCertificate($"{outputPath}.key", issued, $"{outputPath}.pem");
-            PrintResult(host, parse.GetValue(json), $"{outputPath}.pem", $"{outputPath}.key", issued, use == CertificateUse.Node ? "Copy both files to the node, to the paths configured in api.tls." : $"Grant a role with cert:{GetFirstName(issued)} in api.roles.");
+            PrintResult(host, parse.GetValue(json), $"{outputPath}.pem", $"{outputPath}.key", issued, use == CertificateUse.Node ? "Copy both files to the node, to the paths configured in api.tls." : $"Grant a role with cert:{GetFirstCertificateName(issued)} in api.roles.");
             return ExitCode.Ok;
         });
         return command;
     }
 
     /// <summary>Builds <c>mbr ca list</c>.</summary>
-    public static Command List(CliHost host)
+    public static Command CreateListCommand(CliHost host)
     {
         var folder = CreateDirectoryOption();
         var json = CreateJsonOption();
@@ -94,7 +94,7 @@ internal static class CaCommands
 
     private static Option<bool> CreateJsonOption() => new("--json") { Description = "Write JSON instead of text." };
 
-    private static TimeSpan ReadLifetime(ParseResult parse, Option<int> days) => TimeSpan.FromDays(OptionValues.RequireInRange(parse, days, 1, DaysMax));
+    private static TimeSpan ReadLifetime(ParseResult parse, Option<int> days) => TimeSpan.FromDays(OptionValues.RequireInRange(parse, days, 1, ValidityDaysMax));
 
     private static void ValidateNames(string name, bool isNode, string[] subjectAlternativeNames)
     {
@@ -120,7 +120,7 @@ internal static class CaCommands
     {
         var (begin, end, now) = (authority.NotBefore.ToUniversalTime(), authority.NotAfter.ToUniversalTime(), host.Time.GetUtcNow().UtcDateTime);
         if (now + lifetime <= begin || now >= end)
-            throw new CliException(ErrorCatalogue.AuthorityNotValid, ("dir", folder), ("begin", FormatDate(begin)), ("end", FormatDate(end)), ("now", FormatDate(now)));
+            throw new CliException(ErrorCatalogue.CaCertificateNotValid, ("dir", folder), ("begin", FormatDate(begin)), ("end", FormatDate(end)), ("now", FormatDate(now)));
     }
 
     private static T TranslateFileErrors<T>(string file, Func<T> action)
@@ -131,7 +131,7 @@ internal static class CaCommands
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new CliException(ErrorCatalogue.CannotRead, error, ("file", file), ("detail", error.Message));
+            throw new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message));
         }
     }
 
@@ -143,7 +143,7 @@ internal static class CaCommands
         NewFile.Write(certificateFile, issued.CertificatePem, NewFile.PublicMode);
     }
 
-    private static string GetFirstName(IssuedCertificate issued)
+    private static string GetFirstCertificateName(IssuedCertificate issued)
     {
         using var certificate = X509Certificate2.CreateFromPem(issued.CertificatePem);
         return CertificateNames.Of(certificate)[0];   // An issued certificate always has a common name.
@@ -164,8 +164,8 @@ internal static class CaCommands
         var table = new Table("FILE", "NAMES", "FOR", "UNTIL", "DAYS");
         foreach (var (file, certificate) in found)
         {
-            table.AddRow(new Span(Path.GetFileName(file)), new Span(string.Join(", ", CertificateNames.Of(certificate))), new Span(GetPurpose(certificate)),
-                new Span(FormatDate(certificate.NotAfter.ToUniversalTime())), new Span(DaysLeft(host, certificate).ToString(CultureInfo.InvariantCulture)));
+            table.AddRow(new StyledSpan(Path.GetFileName(file)), new StyledSpan(string.Join(", ", CertificateNames.Of(certificate))), new StyledSpan(GetPurpose(certificate)),
+                new StyledSpan(FormatDate(certificate.NotAfter.ToUniversalTime())), new StyledSpan(GetDaysUntilExpiry(host, certificate).ToString(CultureInfo.InvariantCulture)));
         }
         table.ToScreen(host.Terminal).WriteTo(host.Out);
     }
@@ -177,7 +177,7 @@ internal static class CaCommands
             json.WriteArray("names", CertificateNames.Of(each.Certificate), json.WriteStringValue);
             json.WriteString("use", GetPurpose(each.Certificate));
             json.WriteString("not_after", each.Certificate.NotAfter.ToUniversalTime());
-            json.WriteNumber("days_left", DaysLeft(host, each.Certificate));
+            json.WriteNumber("days_left", GetDaysUntilExpiry(host, each.Certificate));
             json.WriteString("serial", each.Certificate.SerialNumber.ToLowerInvariant());
         })));
 
@@ -188,7 +188,7 @@ internal static class CaCommands
         return purposes.Contains(TlsIdentity.ServerAuthentication) ? "node" : "client";
     }
 
-    private static int DaysLeft(CliHost host, X509Certificate2 certificate) => (int)Math.Floor((certificate.NotAfter.ToUniversalTime() - host.Time.GetUtcNow().UtcDateTime).TotalDays);
+    private static int GetDaysUntilExpiry(CliHost host, X509Certificate2 certificate) => (int)Math.Floor((certificate.NotAfter.ToUniversalTime() - host.Time.GetUtcNow().UtcDateTime).TotalDays);
 
     private static string FormatDate(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 }

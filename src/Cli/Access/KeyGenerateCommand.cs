@@ -22,9 +22,9 @@ internal static class KeyGenerateCommand
         {
             var file = parse.GetRequiredValue(output);
             var oldKeys = ReadAndMergeKeys(parse.GetValue(accepted) ?? []);
-            if (oldKeys.Count >= KeyLine.CountMax)
-                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyLine.CountMax} keys per cluster"), ("help", "mbr key generate --help"));
-            var key = KeyLine.Generate(ChooseId(id.Name, parse.GetValue(id), oldKeys));
+            if (oldKeys.Count >= KeyFileEntry.KeysPerClusterMax)
+                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyFileEntry.KeysPerClusterMax} keys per cluster"), ("help", "mbr key generate --help"));
+            var key = KeyFileEntry.Generate(ChooseId(id.Name, parse.GetValue(id), oldKeys));
             NewFile.Write(file, Render(key, oldKeys), NewFile.SecretMode);
             host.Out.WriteLine(parse.GetValue(json)
                 ? JsonText.FormatObject(writer =>
@@ -40,24 +40,24 @@ internal static class KeyGenerateCommand
     }
 
     /// <summary>Formats the contents of a key file: a header comment, the active key, then the accepted keys.</summary>
-    public static string Render(KeyLine active, IReadOnlyList<KeyLine> accepted) =>
+    public static string Render(KeyFileEntry active, IReadOnlyList<KeyFileEntry> accepted) =>
         "# Keys of a membership cluster: id active|accepted base64. The same on every node; readable by the daemon alone.\n" +
         string.Concat(accepted.Select(static key => key.Render(isActive: false) + "\n").Prepend(active.Render(isActive: true) + "\n"));
 
-    private static int ChooseId(string option, int? requestedId, List<KeyLine> oldKeys)
+    private static int ChooseId(string option, int? requestedId, List<KeyFileEntry> oldKeys)
     {
-        var id = OptionValues.RequireInRange(option, requestedId ?? (oldKeys.Count == 0 ? 1 : oldKeys.Max(static key => key.Id) + 1), 1, KeyLine.IdMax);
+        var id = OptionValues.RequireInRange(option, requestedId ?? (oldKeys.Count == 0 ? 1 : oldKeys.Max(static key => key.Id) + 1), 1, KeyFileEntry.IdMax);
         return oldKeys.Exists(key => key.Id == id)
             ? throw new CliException(ErrorCatalogue.KeyIdTaken, ("id", id))
             : id;
     }
 
-    private static List<KeyLine> ReadAndMergeKeys(string[] files)
+    private static List<KeyFileEntry> ReadAndMergeKeys(string[] files)
     {
-        var keys = new List<KeyLine>();
+        var keys = new List<KeyFileEntry>();
         foreach (var file in files)
         {
-            foreach (var key in KeyLine.Read(file))
+            foreach (var key in KeyFileEntry.Read(file))
             {
                 if (keys.Find(known => known.Id == key.Id) is not { } known)
                     keys.Add(key);
@@ -68,6 +68,6 @@ internal static class KeyGenerateCommand
         return keys;
     }
 
-    private static string FormatAcceptedIds(List<KeyLine> oldKeys) =>
+    private static string FormatAcceptedIds(List<KeyFileEntry> oldKeys) =>
         oldKeys.Count == 0 ? "" : $", accepted {string.Join(", ", oldKeys.Select(static key => key.Id))}";
 }

@@ -16,28 +16,28 @@ internal abstract class BenchClient(BenchOptions options, BenchStatistics statis
     public BenchStatistics Statistics => statistics;
 
     /// <summary>The number of messages sent so far.</summary>
-    public uint Sent => Window.Sent;
+    public uint SentCount => Window.SentCount;
 
     /// <summary>The number of group members after the latest membership change. Always 0 on the raw ring.</summary>
-    public int Members { get; protected set; }
+    public int MemberCount { get; protected set; }
 
     /// <summary>The number of regular views received after the first one.</summary>
-    public int ViewChanges { get; protected set; }
+    public int ViewChangeCount { get; protected set; }
 
     /// <summary>How many times the daemon disconnected this reader for being too slow. Missed messages are not measured.</summary>
     public int SlowReaderDisconnects { get; protected set; }
 
     /// <summary>The number of messages that the daemon reported as undeliverable.</summary>
-    public long Failed { get; private set; }
+    public long FailedMessageCount { get; private set; }
 
     /// <summary>The failure reason of the first undeliverable message, or null if none failed.</summary>
-    public string? FirstFailure { get; private set; }
+    public string? FirstFailureReason { get; private set; }
 
     /// <summary>The flow control window that decides when this client may send.</summary>
     protected SendWindow Window { get; } = new(options);
 
     /// <summary>Receives messages until cancelled. A failure also faults <see cref="Ready"/>.</summary>
-    public async Task ListenAsync(CancellationToken cancellationToken)
+    public async Task ReceiveMessagesAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -60,7 +60,7 @@ internal abstract class BenchClient(BenchOptions options, BenchStatistics statis
     /// <summary>Sends messages until <paramref name="stop"/> is cancelled.</summary>
     public async Task GenerateLoadAsync(CancellationToken stop, CancellationToken cancellationToken)
     {
-        Window.Begin();
+        Window.StartSchedule();
         try
         {
             while (!stop.IsCancellationRequested)
@@ -76,15 +76,15 @@ internal abstract class BenchClient(BenchOptions options, BenchStatistics statis
     }
 
     /// <summary>Sends one message immediately on an idle ring and waits for its delivery.</summary>
-    public async Task SendOneAsync(CancellationToken cancellationToken)
+    public async Task SendIdleRingMessageAsync(CancellationToken cancellationToken)
     {
         await Window.WaitForCapacityAsync(cancellationToken);
         await SendAsync(options.Clock.GetTimestamp(), isAfterIdle: true, cancellationToken);
-        await Window.WaitUntilAllSettledAsync(cancellationToken);
+        await Window.WaitUntilNoneOutstandingAsync(cancellationToken);
     }
 
     /// <summary>Waits until every sent message has either been delivered or failed.</summary>
-    public abstract Task CompleteAsync(CancellationToken cancellationToken);
+    public abstract Task WaitForOutstandingMessagesAsync(CancellationToken cancellationToken);
 
     public virtual ValueTask DisposeAsync()
     {
@@ -96,7 +96,7 @@ internal abstract class BenchClient(BenchOptions options, BenchStatistics statis
     protected abstract Task ReadAsync(CancellationToken cancellationToken);
 
     /// <summary>Submits one message to the daemon without waiting for its receipt.</summary>
-    protected abstract ValueTask PostAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
+    protected abstract ValueTask SubmitMessageAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
 
     /// <summary>Signals that the benchmark can start.</summary>
     protected void SignalReady() => _ready.TrySetResult();
@@ -104,15 +104,15 @@ internal abstract class BenchClient(BenchOptions options, BenchStatistics statis
     /// <summary>Records an undeliverable message and stops waiting for all messages numbered below <paramref name="upTo"/>.</summary>
     protected void RecordFailure(string reason, uint upTo)
     {
-        Failed++;
-        FirstFailure ??= reason;
-        Window.Settle(upTo);
+        FailedMessageCount++;
+        FirstFailureReason ??= reason;
+        Window.MarkCompletedUpTo(upTo);
     }
 
     private ValueTask SendAsync(long sentNs, bool isAfterIdle, CancellationToken cancellationToken)
     {
-        statistics.CreateHeader(Window.Sent, isAfterIdle, sentNs).Write(_payload);
+        statistics.CreateHeader(Window.SentCount, isAfterIdle, sentNs).Write(_payload);
         Window.Reserve(1);
-        return PostAsync(_payload, cancellationToken);
+        return SubmitMessageAsync(_payload, cancellationToken);
     }
 }

@@ -10,12 +10,12 @@ internal static class BenchCommand
     public const int OutstandingMax = 65_536;
 
     /// <summary>The default limit on outstanding messages with <c>--rate</c>. It is high so that flow control rarely slows the sender below that rate.</summary>
-    public const int OutstandingWithRate = OutstandingMax;
+    public const int OutstandingDefaultWithRate = OutstandingMax;
 
     private const int OutstandingDefault = 64;
     private const int SendersMax = 64;
     private const int MembersMax = 65_536;
-    private const int StalledMax = 1000;
+    private const int StalledMembersMax = 1000;
     private static readonly TimeSpan DurationMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan DurationMax = TimeSpan.FromHours(24);
 
@@ -54,9 +54,9 @@ internal static class BenchCommand
         {
             var options = load.Read(parse, [context.Socket], parse.GetValue(receiveOnly)) with
             {
-                Members = OptionValues.RequireInRange(parse, members, 1, MembersMax),
-                Stalled = OptionValues.RequireInRange(parse, stalled, 0, StalledMax),
-                Copies = parse.GetValue(copies),
+                RequiredMemberCount = OptionValues.RequireInRange(parse, members, 1, MembersMax),
+                StalledMemberCount = OptionValues.RequireInRange(parse, stalled, 0, StalledMembersMax),
+                CopiesMessages = parse.GetValue(copies),
             };
             return await RunAsync(context, options, parse.GetRequiredValue(group), cancellationToken);
         });
@@ -64,12 +64,12 @@ internal static class BenchCommand
 
     private static async Task<int> RunAsync(CommandContext context, BenchOptions options, string? group, CancellationToken cancellationToken)
     {
-        var report = await new Benchmark(context, options with { Clock = context.Host.Time }, group).RunAsync(cancellationToken);
+        var report = await new MessagingBenchmark(context, options with { Clock = context.Host.Time }, group).RunAsync(cancellationToken);
         context.Host.Out.WriteLine(context.Json ? JsonText.FormatObject(report.Write) : report.ToText());
-        if (report.OrderError is { } orderError)
-            throw new CliException(ErrorCatalogue.OrderBroken, ("detail", orderError));
-        if (report.Failed > 0)
-            throw new CliException(ErrorCatalogue.SendFailed, ("failed", report.Failed), ("total", report.Sent), ("detail", report.FirstFailure ?? ""));
+        if (report.FirstOrderError is { } orderError)
+            throw new CliException(ErrorCatalogue.MessageOrderViolated, ("detail", orderError));
+        if (report.FailedMessageCount > 0)
+            throw new CliException(ErrorCatalogue.SendFailed, ("failed", report.FailedMessageCount), ("total", report.SentCount), ("detail", report.FirstFailureReason ?? ""));
         return ExitCode.Ok;
     }
 
@@ -108,7 +108,7 @@ internal static class BenchCommand
                 OptionValues.ParseSize(_size.Name, parse.GetRequiredValue(_size), BenchHeader.Bytes, RingCommands.PayloadBytesMax),
                 OptionValues.ParseDuration(parse, _seconds, DurationMin, DurationMax),
                 OptionValues.ParseDuration(parse, _warmUp, TimeSpan.Zero, DurationMax),
-                OptionValues.RequireInRange(_outstanding.Name, parse.GetValue(_outstanding) ?? (rate > 0 ? OutstandingWithRate : OutstandingDefault), 1, OutstandingMax),
+                OptionValues.RequireInRange(_outstanding.Name, parse.GetValue(_outstanding) ?? (rate > 0 ? OutstandingDefaultWithRate : OutstandingDefault), 1, OutstandingMax),
                 rate,
                 RingCommands.ParseLevel(parse, _level),
                 IdleFirst: false);

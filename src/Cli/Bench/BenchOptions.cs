@@ -27,11 +27,11 @@ internal sealed record BenchOptions(
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>The number of members that the group must have before a group benchmark starts.</summary>
-    public int Members { get; init; } = 1;
+    public int RequiredMemberCount { get; init; } = 1;
 
     /// <summary>The number of extra group members that join before the warm-up and never read. Each has its own connection to the same daemon.</summary>
-    public int Stalled { get; init; }
+    public int StalledMemberCount { get; init; }
 
     /// <summary>Whether a group benchmark copies each message into its own object instead of reading it in place.</summary>
-    public bool Copies { get; init; }
+    public bool CopiesMessages { get; init; }
 }

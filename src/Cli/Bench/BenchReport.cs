@@ -4,16 +4,16 @@ using System.Text.Json;
 namespace Membership.Cli.Bench;
 
 /// <summary>The results of a benchmark, formatted as text or JSON.</summary>
-internal sealed record BenchReport(BenchOptions Options, int Daemons, int Senders)
+internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int SenderCount)
 {
     /// <summary>The process group that was measured, or null for the raw ring.</summary>
     public string? Group { get; init; }
 
     /// <summary>The number of group members when the benchmark started.</summary>
-    public int Members { get; init; }
+    public int MemberCount { get; init; }
 
     /// <summary>The peak increase of the daemon's resident memory during the run, in bytes, or null if it was not measured.</summary>
-    public long? DaemonGrowthBytes { get; init; }
+    public long? DaemonMemoryGrowthBytes { get; init; }
 
     /// <summary>Messages delivered per second, averaged over all daemons.</summary>
     public required double DeliveredPerSecond { get; init; }
@@ -22,16 +22,16 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
     public required double MegabytesPerSecond { get; init; }
 
     /// <summary>The total number of messages sent by this process, including the warm-up.</summary>
-    public required long Sent { get; init; }
+    public required long SentCount { get; init; }
 
     /// <summary>Delivery latency at the daemon through which a message was sent.</summary>
-    public required LatencyHistogram SelfLatency { get; init; }
+    public required LatencyHistogram SenderNodeLatency { get; init; }
 
     /// <summary>Delivery latency at the daemons other than the sender's.</summary>
-    public required LatencyHistogram OtherLatency { get; init; }
+    public required LatencyHistogram OtherNodesLatency { get; init; }
 
     /// <summary>Delivery latency of messages sent on an idle ring.</summary>
-    public required LatencyHistogram IdleLatency { get; init; }
+    public required LatencyHistogram IdleRingLatency { get; init; }
 
     /// <summary>CPU time per daemon and ordered message, in microseconds, or null if unknown.</summary>
     public required double? CpuMicrosecondsPerMessage { get; init; }
@@ -40,22 +40,22 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
     public required double? PacketsPerMessage { get; init; }
 
     /// <summary>The number of view changes during the run.</summary>
-    public required int ViewChanges { get; init; }
+    public required int ViewChangeCount { get; init; }
 
     /// <summary>How many times a reader was disconnected for being too slow. Missed messages do not count as delivered.</summary>
     public required int SlowReaderDisconnects { get; init; }
 
     /// <summary>The number of messages whose receipt reported a delivery failure.</summary>
-    public required long Failed { get; init; }
+    public required long FailedMessageCount { get; init; }
 
     /// <summary>The failure reason of the first failed message, or null if none failed.</summary>
-    public required string? FirstFailure { get; init; }
+    public required string? FirstFailureReason { get; init; }
 
     /// <summary>The number of messages that arrived out of order, as duplicates or after a gap.</summary>
-    public required long OrderErrors { get; init; }
+    public required long OrderErrorCount { get; init; }
 
     /// <summary>A description of the first ordering error, or null if there was none.</summary>
-    public required string? OrderError { get; init; }
+    public required string? FirstOrderError { get; init; }
 
     /// <summary>Writes the results as properties of an already open JSON object.</summary>
     public void Write(Utf8JsonWriter json)
@@ -63,12 +63,12 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
         if (Group is not null)
         {
             json.WriteString("group", Group);
-            json.WriteNumber("members", Members);
-            json.WriteNumber("stalled", Options.Stalled);
-            Write(json, "daemon_growth_bytes", DaemonGrowthBytes);
+            json.WriteNumber("members", MemberCount);
+            json.WriteNumber("stalled", Options.StalledMemberCount);
+            Write(json, "daemon_growth_bytes", DaemonMemoryGrowthBytes);
         }
-        json.WriteNumber("daemons", Daemons);
-        json.WriteNumber("senders", Senders);
+        json.WriteNumber("daemons", DaemonCount);
+        json.WriteNumber("senders", SenderCount);
         json.WriteNumber("size", Options.Size);
         json.WriteString("level", EnumNames.Format(Options.Level));
         json.WriteNumber("outstanding", Options.Outstanding);
@@ -76,30 +76,30 @@ internal sealed record BenchReport(BenchOptions Options, int Daemons, int Sender
         json.WriteNumber("seconds", Options.Duration.TotalSeconds);
         json.WriteNumber("delivered_per_s", Math.Round(DeliveredPerSecond, 1));
         json.WriteNumber("mb_per_s", Math.Round(MegabytesPerSecond, 3));
-        json.WriteNumber("sent", Sent);
+        json.WriteNumber("sent", SentCount);
         json.WriteStartObject("latency_us");
-        Write(json, "self", SelfLatency);
-        Write(json, "other", OtherLatency);
+        Write(json, "self", SenderNodeLatency);
+        Write(json, "other", OtherNodesLatency);
         json.WriteEndObject();
-        Write(json, "idle_first_us", IdleLatency);
+        Write(json, "idle_first_us", IdleRingLatency);
         Write(json, "cpu_us_per_message", CpuMicrosecondsPerMessage);
         Write(json, "packets_per_message", PacketsPerMessage);
-        json.WriteNumber("view_changes", ViewChanges);
+        json.WriteNumber("view_changes", ViewChangeCount);
         json.WriteNumber("cuts", SlowReaderDisconnects);
-        json.WriteNumber("failed", Failed);
-        json.WriteNumber("order_errors", OrderErrors);
+        json.WriteNumber("failed", FailedMessageCount);
+        json.WriteNumber("order_errors", OrderErrorCount);
     }
 
     /// <summary>Formats the results as a text summary.</summary>
     public string ToText() => string.Create(CultureInfo.InvariantCulture, $"""
-         {Daemons} daemon(s), {Senders} sender(s), {Options.Size} B {EnumNames.Format(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Duration.TotalSeconds} s
+         {DaemonCount} daemon(s), {SenderCount} sender(s), {Options.Size} B {EnumNames.Format(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Duration.TotalSeconds} s
          delivered        {DeliveredPerSecond:0} msg/s   {MegabytesPerSecond:0.00} MB/s
-         latency self     {Format(SelfLatency)}
-         latency other    {Format(OtherLatency)}
-         after idle       {Format(IdleLatency)}
+         latency self     {Format(SenderNodeLatency)}
+         latency other    {Format(OtherNodesLatency)}
+         after idle       {Format(IdleRingLatency)}
          CPU per message  {Format(CpuMicrosecondsPerMessage, "0.00", " us per daemon")}
          packets per msg  {Format(PacketsPerMessage, "0.000", "")}
-         view changes     {ViewChanges}, slow readers disconnected {SlowReaderDisconnects}, failed {Failed}, order errors {OrderErrors}
+         view changes     {ViewChangeCount}, slow readers disconnected {SlowReaderDisconnects}, failed {FailedMessageCount}, order errors {OrderErrorCount}
         """);
 
     private static string Format(double? value, string format, string unit) =>

@@ -15,25 +15,25 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
     private bool _hasGap;
 
     /// <summary>Delivery latency of messages sent through this reader's daemon.</summary>
-    public LatencyHistogram SelfLatency { get; } = new();
+    public LatencyHistogram SenderNodeLatency { get; } = new();
 
     /// <summary>Delivery latency of messages sent through other daemons.</summary>
-    public LatencyHistogram OtherLatency { get; } = new();
+    public LatencyHistogram OtherNodesLatency { get; } = new();
 
     /// <summary>Delivery latency of messages sent on an idle ring.</summary>
-    public LatencyHistogram IdleLatency { get; } = new();
+    public LatencyHistogram IdleRingLatency { get; } = new();
 
     /// <summary>The number of messages delivered during the measurement period.</summary>
-    public long Delivered { get; private set; }
+    public long MeasuredMessageCount { get; private set; }
 
     /// <summary>The number of payload bytes delivered during the measurement period.</summary>
-    public long Bytes { get; private set; }
+    public long MeasuredPayloadBytes { get; private set; }
 
     /// <summary>A description of the first ordering error, or null if there was none.</summary>
-    public string? OrderError { get; private set; }
+    public string? FirstOrderError { get; private set; }
 
     /// <summary>The number of ordering errors.</summary>
-    public long OrderErrors { get; private set; }
+    public long OrderErrorCount { get; private set; }
 
     /// <summary>The number of messages delivered to this reader so far, inside or outside the measurement period.</summary>
     public long TotalDelivered => Volatile.Read(ref _totalDelivered);
@@ -52,7 +52,7 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
     }
 
     /// <summary>Records a delivered message. Returns its sequence number plus 1 if it came from this reader's own sender, otherwise 0.</summary>
-    public uint Record(in BenchHeader header, int size, long nowNs)
+    public uint RecordDelivery(in BenchHeader header, int size, long nowNs)
     {
         CheckOrder(header);
         Volatile.Write(ref _totalDelivered, _totalDelivered + 1);
@@ -60,12 +60,12 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
         if (header.RunId == runId)
             Volatile.Write(ref _deliveredFromThisProcess, _deliveredFromThisProcess + 1);
         if (header.IsAfterIdle)
-            IdleLatency.Add(nowNs - header.SentNs);
+            IdleRingLatency.Add(nowNs - header.SentNs);
         else if (window.Contains(nowNs))
         {
-            Delivered++;
-            Bytes += size;
-            (isSelf ? SelfLatency : OtherLatency).Add(nowNs - header.SentNs);
+            MeasuredMessageCount++;
+            MeasuredPayloadBytes += size;
+            (isSelf ? SenderNodeLatency : OtherNodesLatency).Add(nowNs - header.SentNs);
         }
         return isSelf ? header.SequenceNumber + 1 : 0;
     }
@@ -78,7 +78,7 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
         next = header.SequenceNumber + 1;
         if (isKnown ? header.SequenceNumber == expected : header.RunId != runId || header.SequenceNumber == 0 || _hasGap)
             return;
-        OrderErrors++;
-        OrderError ??= $"{socket} delivered message {header.SequenceNumber} from sender {header.RunId:x8}.{header.Sender}, but message {expected} was expected";
+        OrderErrorCount++;
+        FirstOrderError ??= $"{socket} delivered message {header.SequenceNumber} from sender {header.RunId:x8}.{header.Sender}, but message {expected} was expected";
     }
 }

@@ -27,5 +27,5 @@ internal static class DaemonMemory
 
     // proc(5): the second number of /proc/PID/statm is the resident set, in pages.
     private static long? ReadResidentBytes(int? processId) =>
-        DaemonCost.ReadProcFile(processId, "statm") is { } sizes ? long.Parse(sizes.Split(' ')[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize : null;
+        DaemonUsageSample.ReadProcFile(processId, "statm") is { } sizes ? long.Parse(sizes.Split(' ')[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize : null;
 }

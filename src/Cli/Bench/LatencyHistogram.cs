@@ -3,16 +3,16 @@ using System.Numerics;
 namespace Membership.Cli.Bench;
 
 /// <summary>A latency histogram with logarithmic buckets. Every percentile is accurate to 1.6 %, at constant cost.</summary>
-/// <remarks>As in HdrHistogram, each power of two has <see cref="StepsPerDoubling"/> equal buckets, and smaller values are exact. All values are in nanoseconds.</remarks>
+/// <remarks>As in HdrHistogram, each power of two has <see cref="BucketsPerPowerOfTwo"/> equal buckets, and smaller values are exact. All values are in nanoseconds.</remarks>
 internal sealed class LatencyHistogram
 {
     /// <summary>The number of buckets per power of two.</summary>
-    public const int StepsPerDoubling = 1 << StepBits;
+    public const int BucketsPerPowerOfTwo = 1 << SubBucketBits;
 
-    private const int StepBits = 6;
-    private const int Doublings = 64 - StepBits;
+    private const int SubBucketBits = 6;
+    private const int PowerOfTwoCount = 64 - SubBucketBits;
 
-    private readonly long[] _buckets = new long[Doublings * StepsPerDoubling];
+    private readonly long[] _buckets = new long[PowerOfTwoCount * BucketsPerPowerOfTwo];
 
     /// <summary>The number of recorded durations.</summary>
     public long Count { get; private set; }
@@ -54,19 +54,19 @@ internal sealed class LatencyHistogram
 
     private static int GetBucketIndex(ulong value)
     {
-        if (value < StepsPerDoubling)
+        if (value < BucketsPerPowerOfTwo)
             return (int)value;
-        var shift = BitOperations.Log2(value) - StepBits;
-        return ((shift + 1) << StepBits) + (int)((value >> shift) - StepsPerDoubling);
+        var shift = BitOperations.Log2(value) - SubBucketBits;
+        return ((shift + 1) << SubBucketBits) + (int)((value >> shift) - BucketsPerPowerOfTwo);
     }
 
     // Returns the largest value in the bucket, so that a percentile is never understated.
     private static long GetUpperBound(int bucket)
     {
-        if (bucket < StepsPerDoubling)
+        if (bucket < BucketsPerPowerOfTwo)
             return bucket;
-        var shift = (bucket >> StepBits) - 1;
-        var step = (ulong)(bucket & (StepsPerDoubling - 1)) + StepsPerDoubling;
+        var shift = (bucket >> SubBucketBits) - 1;
+        var step = (ulong)(bucket & (BucketsPerPowerOfTwo - 1)) + BucketsPerPowerOfTwo;
         return (long)(((step + 1) << shift) - 1);
     }
 }

@@ -14,26 +14,26 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     /// <summary>The maximum payload bytes in one batch, unless a single message is larger.</summary>
     public const int BatchBytesMax = 256 * 1024;
 
-    private readonly Ticker? _ticker = options is { Rate: > 0, ReceiveOnly: false } ? new Ticker() : null;
+    private readonly SendRateTicker? _ticker = options is { Rate: > 0, ReceiveOnly: false } ? new SendRateTicker() : null;
     private readonly Lock _gate = new();
     private readonly int _batchMax = Math.Clamp(BatchBytesMax / Math.Max(1, options.Size), 1, BatchMax);
     private long _startedNs;
-    private uint _first;
+    private uint _firstSequenceNumber;
     private uint _sent;
-    private uint _settled;                    // This field and the next are written under the lock.
-    private TaskCompletionSource? _waiting;   // Completed when more messages are settled.
+    private uint _completedUpTo;                    // This field and the next are written under the lock.
+    private TaskCompletionSource? _progressSignal;   // Completed when more messages are settled.
     private bool _isCaughtUp;                 // The last batch included all due messages, so the next waits for a tick.
 
     /// <summary>The number of messages sent so far, which is also the next sequence number.</summary>
-    public uint Sent => Volatile.Read(ref _sent);
+    public uint SentCount => Volatile.Read(ref _sent);
 
     /// <summary>Whether the limit on outstanding messages has been reached, so that the next message must wait.</summary>
     public bool IsFull => FreeCapacity <= 0;
 
-    private int FreeCapacity => options.Outstanding - (int)(_sent - Volatile.Read(ref _settled));
+    private int FreeCapacity => options.Outstanding - (int)(_sent - Volatile.Read(ref _completedUpTo));
 
     /// <summary>Starts the send schedule at the current time and sequence number.</summary>
-    public void Begin() => (_startedNs, _first) = (options.Clock.GetTimestamp(), _sent);
+    public void StartSchedule() => (_startedNs, _firstSequenceNumber) = (options.Clock.GetTimestamp(), _sent);
 
     /// <summary>Waits until at least one message may be sent, and returns how many may be sent now.</summary>
     public async ValueTask<int> WaitForNextBatchAsync(CancellationToken stop)
@@ -64,22 +64,22 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     public void Reserve(int count) => Volatile.Write(ref _sent, _sent + (uint)count);
 
     /// <summary>Marks all messages numbered below <paramref name="upTo"/> as no longer outstanding: delivered, failed, or missed by a disconnected reader.</summary>
-    public void Settle(uint upTo)
+    public void MarkCompletedUpTo(uint upTo)
     {
         TaskCompletionSource? waiting;
         lock (_gate)   // Both the message reader and the receipt reader call this method.
         {
-            if (upTo <= _settled) return;
-            Volatile.Write(ref _settled, upTo);
-            (waiting, _waiting) = (_waiting, null);
+            if (upTo <= _completedUpTo) return;
+            Volatile.Write(ref _completedUpTo, upTo);
+            (waiting, _progressSignal) = (_progressSignal, null);
         }
         waiting?.SetResult();   // The sender resumes inline, like a client that replies to a message it has just read.
     }
 
     /// <summary>Waits until no messages are outstanding.</summary>
-    public async Task WaitUntilAllSettledAsync(CancellationToken cancellationToken)
+    public async Task WaitUntilNoneOutstandingAsync(CancellationToken cancellationToken)
     {
-        while (Volatile.Read(ref _settled) is var settled && settled < _sent) await WaitForProgressAsync(settled, cancellationToken);
+        while (Volatile.Read(ref _completedUpTo) is var settled && settled < _sent) await WaitForProgressAsync(settled, cancellationToken);
     }
 
     public void Dispose() => _ticker?.Dispose();
@@ -88,11 +88,11 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     {
         lock (_gate)
         {
-            if (_settled > settled) return Task.CompletedTask;
-            _waiting ??= new TaskCompletionSource();
-            return _waiting.Task.WaitAsync(cancellationToken);
+            if (_completedUpTo > settled) return Task.CompletedTask;
+            _progressSignal ??= new TaskCompletionSource();
+            return _progressSignal.Task.WaitAsync(cancellationToken);
         }
     }
 
-    private long GetDueTimeNs(uint offset) => _startedNs + (long)((_sent - _first + offset) * 1e9 / options.Rate);
+    private long GetDueTimeNs(uint offset) => _startedNs + (long)((_sent - _firstSequenceNumber + offset) * 1e9 / options.Rate);
 }

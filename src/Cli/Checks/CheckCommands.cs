@@ -17,7 +17,7 @@ internal static class CheckCommands
     private delegate Task<CheckResult> CheckEvaluator(CommandContext context, ParseResult parse, MembershipClient daemon, long? warning, long? critical, CancellationToken cancellationToken);
 
     /// <summary>Builds <c>check quorum</c>.</summary>
-    public static Command Quorum(CliHost host)
+    public static Command CreateQuorumCommand(CliHost host)
     {
         var exclusive = new Option<bool>("--exclusive")
         {
@@ -35,32 +35,32 @@ internal static class CheckCommands
                 }
 
                 if (warning is not null || critical is not null) throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", exclusive.Name), ("other", warning is not null ? "--warn" : "--crit"));
-                return ClusterChecks.CheckExclusive(await QuorumCommands.ReadAsync(context, daemon, cancellationToken));
+                return ClusterChecks.CheckQuorumAndLeaseExpiry(await QuorumCommands.ReadAsync(context, daemon, cancellationToken));
             });
         command.Options.Add(exclusive);
         return command;
     }
 
     /// <summary>Builds <c>check problems</c>.</summary>
-    public static Command Problems(CliHost host) => Create(
+    public static Command CreateProblemsCommand(CliHost host) => Create(
         host, "problems", "Critical if a service is down. Warning if redundancy is reduced. Checks the problems that mbr status shows, except hidden ones.",
         "Warn at this many problems or more (default 1).", "Critical at this many problems or more (default: if any problem is critical).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ProblemChecks.Evaluate(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check links</c>.</summary>
-    public static Command Links(CliHost host) => Create(
+    public static Command CreateLinksCommand(CliHost host) => Create(
         host, "links", "Critical if all links to a peer are down. Warning if any link of this node is not up.",
         "Warn if this many links or more are not up (default 1).", "Critical if this many links or more are not up (default: if no link to some peer is up).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ClusterChecks.CheckLinks(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check resources</c>.</summary>
-    public static Command Resources(CliHost host) => Create(
+    public static Command CreateResourcesCommand(CliHost host) => Create(
         host, "resources", "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, or if a node cannot take over resources.",
         "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, and nodes with no keeper or a different resources section.", "Critical if this many resources or more should be running but are not (default 1).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
-            ResourceChecks.Evaluate(await ResourceReader.ReadAsync(context, daemon, cancellationToken), ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
+            ResourceChecks.Evaluate(await ResourceTableReader.ReadAsync(context, daemon, cancellationToken), ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
 
     private static Command Create(CliHost host, string name, string description, string warnDescription, string critDescription, CheckEvaluator evaluate)
     {

@@ -36,7 +36,7 @@ internal static class ClusterChecks
     }
 
     /// <summary>Checks that this partition has quorum and that no node outside it can still hold a lease. Any other state is critical, so a script can rely on exit code 0.</summary>
-    public static CheckResult CheckExclusive(ExclusiveTime time)
+    public static CheckResult CheckQuorumAndLeaseExpiry(ExclusiveTime time)
     {
         // Read the time-dependent values once, so that the state, the message and the metrics describe the same instant.
         var (quorum, remaining, beginsIn) = (time.Quorum, time.Left, time.BeginsIn);

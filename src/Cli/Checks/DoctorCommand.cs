@@ -23,23 +23,23 @@ internal static class DoctorCommand
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var options = new DoctorOptions(parse.GetRequiredValue(file), parse.GetValue(node), parse.GetRequiredValue(state));
-            var isSocketSpecified = context.SocketOption is not null || host.Environment("MBR_SOCKET") is { Length: > 0 };
+            var isSocketSpecified = context.SocketOption is not null || host.GetEnvironmentVariable("MBR_SOCKET") is { Length: > 0 };
             var findings = await new Doctor(context, options).RunChecksAsync(isSocketSpecified, cancellationToken);
             context.WriteResult(json => WriteJson(json, findings), () => Draw(findings, host.Terminal));
             return GetExitCode(findings);
         });
     }
 
-    private static int GetExitCode(IReadOnlyList<Finding> findings) => findings.Max(static finding => finding.State) switch
+    private static int GetExitCode(IReadOnlyList<DoctorFinding> findings) => findings.Max(static finding => finding.State) switch
     {
         CheckState.Critical => ExitCode.NotQuorate,
         CheckState.Warning => ExitCode.Degraded,
         _ => ExitCode.Ok,
     };
 
-    private static Screen Draw(IReadOnlyList<Finding> findings, Terminal terminal)
+    private static Screen Draw(IReadOnlyList<DoctorFinding> findings, Terminal terminal)
     {
-        var symbols = Symbols.ForTerminal(terminal);
+        var symbols = TerminalSymbols.ForTerminal(terminal);
         var screen = new Screen(terminal);
         foreach (var finding in findings)
         {
@@ -50,16 +50,16 @@ internal static class DoctorCommand
                 CheckState.Critical => (symbols.Cross, "broken", TextStyle.Bad),
                 _ => ("?", "skipped", TextStyle.Dim),
             };
-            screen.AddLine(TextColumn, new Span($" {symbol} {label,-9}", tone), new Span($"{finding.Check,-13} {finding.Text}"));
+            screen.AddLine(TextColumn, new StyledSpan($" {symbol} {label,-9}", tone), new StyledSpan($"{finding.Check,-13} {finding.Text}"));
             if (finding.Fix.Length > 0)
-                screen.AddLine(new Span($"{"",TextColumn}{symbols.Corner} {finding.Fix}"));
+                screen.AddLine(new StyledSpan($"{"",TextColumn}{symbols.Corner} {finding.Fix}"));
         }
         var (broken, warnings) = (findings.Count(static each => each.State == CheckState.Critical), findings.Count(static each => each.State == CheckState.Warning));
-        screen.AddLine(new Span($" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", TextStyle.Dim));
+        screen.AddLine(new StyledSpan($" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", TextStyle.Dim));
         return screen;
     }
 
-    private static void WriteJson(Utf8JsonWriter json, IReadOnlyList<Finding> findings)
+    private static void WriteJson(Utf8JsonWriter json, IReadOnlyList<DoctorFinding> findings)
     {
         json.WriteNumber("exit", GetExitCode(findings));
         json.WriteObjects("findings", findings, finding =>

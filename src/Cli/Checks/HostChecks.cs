@@ -9,7 +9,7 @@ namespace Membership.Cli.Checks;
 internal static class HostChecks
 {
     /// <summary>The number of timer delays sampled to detect scheduling stalls.</summary>
-    public const int StallSamples = 50;
+    public const int StallSampleCount = 50;
 
     /// <summary>The minimum free space for the state directory, in bytes.</summary>
     public const long FreeBytesMin = 16 * 1024 * 1024;
@@ -18,82 +18,82 @@ internal static class HostChecks
     private static readonly string[] SlowClockSources = ["hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit"];
 
     /// <summary>Checks for each link of the node that this host has its address, and that its port is free or bound by the running daemon.</summary>
-    public static IEnumerable<Finding> CheckPorts(ConfiguredNode node, bool isDaemonRunning)
+    public static IEnumerable<DoctorFinding> CheckPorts(ConfiguredNode node, bool isDaemonRunning)
     {
         for (var index = 0; index < node.Links.Count; index++)
         {
             var name = $"link {(char)('A' + index)} {node.Links[index]}";
             yield return !IPEndPoint.TryParse(node.Links[index], out var address)
-                ? Finding.Skipped("port", $"{name} is not a valid address")
+                ? DoctorFinding.Skipped("port", $"{name} is not a valid address")
                 : CheckPort(name, address, isDaemonRunning);
         }
     }
 
     /// <summary>Checks that the state directory is accessible only to its owner and has enough free space.</summary>
-    public static Finding CheckStateDirectory(string path, bool isDaemonRunning)
+    public static DoctorFinding CheckStateDirectory(string path, bool isDaemonRunning)
     {
         try
         {
             if (!Directory.Exists(path))
                 return isDaemonRunning
-                    ? Finding.Skipped("state", $"{path} does not exist, so the running daemon uses a different directory (use --state-dir)")
-                    : Finding.Ok("state", $"{path} does not exist yet; the daemon creates it at its first start");
+                    ? DoctorFinding.Skipped("state", $"{path} does not exist, so the running daemon uses a different directory (use --state-dir)")
+                    : DoctorFinding.Ok("state", $"{path} does not exist yet; the daemon creates it at its first start");
             var mode = File.GetUnixFileMode(path);
             const UnixFileMode GroupAndOtherPermissions = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
             if ((mode & GroupAndOtherPermissions) != 0)
-                return Finding.Warning("state", $"{path} has mode {Convert.ToString((int)mode, 8)}, so other users can access it", $"chmod 0700 {path}");
+                return DoctorFinding.Warning("state", $"{path} has mode {Convert.ToString((int)mode, 8)}, so other users can access it", $"chmod 0700 {path}");
             var free = new DriveInfo(path).AvailableFreeSpace;
             return free < FreeBytesMin
-                ? Finding.Critical("state", $"{path} has only {free / 1024} KiB free; the daemon exits if it cannot write", "free up space on that file system")
-                : Finding.Ok("state", $"{path} is not accessible to other users and has enough free space");
+                ? DoctorFinding.Critical("state", $"{path} has only {free / 1024} KiB free; the daemon exits if it cannot write", "free up space on that file system")
+                : DoctorFinding.Ok("state", $"{path} is not accessible to other users and has enough free space");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            return Finding.Skipped("state", $"cannot inspect {path}: {error.Message}");
+            return DoctorFinding.Skipped("state", $"cannot inspect {path}: {error.Message}");
         }
     }
 
     /// <summary>Checks the kernel's clock source. With a slow source, every clock read costs a system call.</summary>
-    public static Finding CheckClockSource(string file = "/sys/devices/system/clocksource/clocksource0/current_clocksource")
+    public static DoctorFinding CheckClockSource(string file = "/sys/devices/system/clocksource/clocksource0/current_clocksource")
     {
         try
         {
             var source = File.ReadAllText(file).Trim();
             return SlowClockSources.Contains(source)
-                ? Finding.Warning("clock", $"the clock source is {source}, which is slow", "find out why the kernel does not use tsc (dmesg | grep -i clocksource), and check the hypervisor settings")
-                : Finding.Ok("clock", $"the clock source is {source}");
+                ? DoctorFinding.Warning("clock", $"the clock source is {source}, which is slow", "find out why the kernel does not use tsc (dmesg | grep -i clocksource), and check the hypervisor settings")
+                : DoctorFinding.Ok("clock", $"the clock source is {source}");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            return Finding.Skipped("clock", $"the clock source cannot be read: {error.Message}");
+            return DoctorFinding.Skipped("clock", $"the clock source cannot be read: {error.Message}");
         }
     }
 
     /// <summary>Measures for half a second how late timers fire on this host, to detect scheduling stalls.</summary>
-    public static async Task<Finding> MeasureStallsAsync(TimeProvider time, double linkDownMs, CancellationToken cancellationToken)
+    public static async Task<DoctorFinding> MeasureSchedulingStallsAsync(TimeProvider time, double linkDownMs, CancellationToken cancellationToken)
     {
         var worstDelay = TimeSpan.Zero;
-        for (var sample = 0; sample < StallSamples; sample++)
+        for (var sample = 0; sample < StallSampleCount; sample++)
         {
             var started = time.GetTimestamp();
             await Task.Delay(StallSampleInterval, time, cancellationToken);
             var delay = time.GetElapsedTime(started) - StallSampleInterval;
             worstDelay = delay > worstDelay ? delay : worstDelay;
         }
-        return EvaluateStalls(worstDelay, linkDownMs);
+        return EvaluateSchedulingStalls(worstDelay, linkDownMs);
     }
 
     /// <summary>Compares the worst timer delay with the timeout after which a silent node is considered lost.</summary>
-    public static Finding EvaluateStalls(TimeSpan worstDelay, double linkDownMs)
+    public static DoctorFinding EvaluateSchedulingStalls(TimeSpan worstDelay, double linkDownMs)
     {
         var limit = linkDownMs > 0 ? linkDownMs : 600; // The default of the lan timing profile.
-        var text = string.Create(CultureInfo.InvariantCulture, $"the worst delay of {StallSamples} timers was {worstDelay.TotalMilliseconds:0.0} ms; a node is considered lost after {limit:0} ms of silence");
+        var text = string.Create(CultureInfo.InvariantCulture, $"the worst delay of {StallSampleCount} timers was {worstDelay.TotalMilliseconds:0.0} ms; a node is considered lost after {limit:0} ms of silence");
         return worstDelay.TotalMilliseconds >= limit / 4
-            ? Finding.Warning("stalls", text, "check for high load, swapping or a paused virtual machine (uptime; vmstat 1), or configure longer timeouts")
-            : Finding.Ok("stalls", text);
+            ? DoctorFinding.Warning("stalls", text, "check for high load, swapping or a paused virtual machine (uptime; vmstat 1), or configure longer timeouts")
+            : DoctorFinding.Ok("stalls", text);
     }
 
-    private static Finding CheckPort(string name, IPEndPoint address, bool isDaemonRunning)
+    private static DoctorFinding CheckPort(string name, IPEndPoint address, bool isDaemonRunning)
     {
         try
         {
@@ -102,22 +102,22 @@ internal static class HostChecks
             using var tcpSocket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             tcpSocket.Bind(address);
             return isDaemonRunning
-                ? Finding.Warning("port", $"{name} is free, but the running daemon should be bound to it", "the file and the running daemon have different addresses; mbr config diff shows whether a reload or a restart is needed")
-                : Finding.Ok("port", $"{name} is free");
+                ? DoctorFinding.Warning("port", $"{name} is free, but the running daemon should be bound to it", "the file and the running daemon have different addresses; mbr config diff shows whether a reload or a restart is needed")
+                : DoctorFinding.Ok("port", $"{name} is free");
         }
         catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
             return isDaemonRunning
-                ? Finding.Ok("port", $"{name} is bound")
-                : Finding.Critical("port", $"{name} is in use by another program", $"find it with ss -lntup | grep :{address.Port}, or choose another port on all nodes");
+                ? DoctorFinding.Ok("port", $"{name} is bound")
+                : DoctorFinding.Critical("port", $"{name} is in use by another program", $"find it with ss -lntup | grep :{address.Port}, or choose another port on all nodes");
         }
         catch (SocketException missing) when (missing.SocketErrorCode == SocketError.AddressNotAvailable)
         {
-            return Finding.Critical("port", $"{name}: this host does not have that address", "check the output of ip address and the value of --node");
+            return DoctorFinding.Critical("port", $"{name}: this host does not have that address", "check the output of ip address and the value of --node");
         }
         catch (SocketException other)
         {
-            return Finding.Skipped("port", $"{name}: {other.Message}");
+            return DoctorFinding.Skipped("port", $"{name}: {other.Message}");
         }
     }
 }

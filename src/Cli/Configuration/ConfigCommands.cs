@@ -9,11 +9,11 @@ internal static class ConfigCommands
     public const string DefaultFile = "/etc/membership/membership.yaml";
 
     /// <summary>Builds <c>config check</c>.</summary>
-    public static Command Check(CliHost host)
+    public static Command CreateCheckCommand(CliHost host)
     {
-        var file = FileArgument();
-        var json = JsonOption();
-        var node = NodeOption();
+        var file = CreateFileArgument();
+        var json = CreateJsonOption();
+        var node = CreateNodeOption();
         var command = new Command("check", "Validate a configuration file. Reports each error with its line, the allowed values and a fix. Exits 78 if there are errors.") { file, node, json };
         command.SetAction((parse, cancellationToken) =>
             RunAsync(host, parse.GetRequiredValue(file), parse.GetValue(node), parse.GetValue(json) ? ["--json"] : [], cancellationToken));
@@ -21,11 +21,11 @@ internal static class ConfigCommands
     }
 
     /// <summary>Builds <c>config show</c>.</summary>
-    public static Command Show(CliHost host)
+    public static Command CreateShowCommand(CliHost host)
     {
-        var file = FileArgument();
-        var json = JsonOption();
-        var node = NodeOption();
+        var file = CreateFileArgument();
+        var json = CreateJsonOption();
+        var node = CreateNodeOption();
         var effective = new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
         var command = new Command("show", "Show a configuration file as written, or its effective values with --effective.") { file, effective, node, json };
         command.SetAction(async (parse, cancellationToken) =>
@@ -40,15 +40,15 @@ internal static class ConfigCommands
         return command;
     }
 
-    private static Argument<string> FileArgument() => new("FILE")
+    private static Argument<string> CreateFileArgument() => new("FILE")
     {
         Description = "The configuration file.",
         DefaultValueFactory = static _ => DefaultFile,
     };
 
-    private static Option<bool> JsonOption() => new("--json") { Description = "Write JSON instead of text." };
+    private static Option<bool> CreateJsonOption() => new("--json") { Description = "Write JSON instead of text." };
 
-    private static Option<string?> NodeOption() => new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
+    private static Option<string?> CreateNodeOption() => new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
 
     private static Task<int> RunAsync(CliHost host, string file, string? node, string[] extraArguments, CancellationToken cancellationToken) =>
         DaemonExecutable.RunAsync(host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. extraArguments], cancellationToken);
@@ -62,7 +62,7 @@ internal static class ConfigCommands
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new CliException(ErrorCatalogue.CannotRead, error, ("file", file), ("detail", error.Message));
+            throw new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message));
         }
     }
 }

@@ -38,11 +38,11 @@ internal static class ConfigDiffCommand
     private static async Task<(GetConfigurationResponse Cluster, IReadOnlyList<Problem> Problems)> PollAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         var cluster = await ReadAsync(context, daemon, cancellationToken);
-        return (cluster, FileProblems.FindAdditional(ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), cluster));
+        return (cluster, ConfigurationFileProblems.FindNotShownInDiff(ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), cluster));
     }
 
     /// <summary>Reads the active configuration and the state of each node's file, within the command's timeout.</summary>
     public static Task<GetConfigurationResponse> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) => context.WithinTimeoutAsync(
         "reading the active configuration",
-        token => daemon.CallAsync("Reading the active configuration", call => daemon.Admin.GetConfigurationAsync(new GetConfigurationRequest(), call), token), cancellationToken);
+        token => daemon.CallAsync("Reading the active configuration", call => daemon.RawAdminService.GetConfigurationAsync(new GetConfigurationRequest(), call), token), cancellationToken);
 }

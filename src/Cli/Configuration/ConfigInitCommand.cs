@@ -50,10 +50,10 @@ internal static partial class ConfigInitCommand
             var name = parse.GetRequiredValue(cluster);
             if (!NamePattern().IsMatch(name))
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
-            var parsed = Parse(parse.GetRequiredValue(nodes));
+            var parsed = ParseNodeList(parse.GetRequiredValue(nodes));
             var folder = parse.GetRequiredValue(output);
-            var (configuration, key) = WriteFiles(folder, name, Render(name, parsed));
-            foreach (var text in LinkNetworks.FindLinksSpanningNetworks([.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))], host.InspectLocalHost().Addresses))
+            var (configuration, key) = WriteFiles(folder, name, RenderConfiguration(name, parsed));
+            foreach (var text in LinkSubnetChecker.FindLinksSpanningNetworks([.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))], host.InspectLocalHost().Addresses))
                 host.Error.WriteLine($"warning: {Escape.ForTerminal(text)}.");
             host.Out.WriteLine(parse.GetValue(json)
                 ? JsonText.FormatObject(writer =>
@@ -81,8 +81,8 @@ internal static partial class ConfigInitCommand
             if (File.Exists(file))
                 throw new CliException(ErrorCatalogue.FileExists, ("file", file));
         if (!Directory.Exists(folder))   // Do not create the directory: a typo would leave the key in an unexpected location.
-            throw new CliException(ErrorCatalogue.CannotWrite, ("file", configuration), ("detail", $"the directory {folder} does not exist; create it with mkdir -p {folder}"));
-        NewFile.Write(key, KeyGenerateCommand.Render(KeyLine.Generate(1), []), NewFile.SecretMode);
+            throw new CliException(ErrorCatalogue.CannotWriteFile, ("file", configuration), ("detail", $"the directory {folder} does not exist; create it with mkdir -p {folder}"));
+        NewFile.Write(key, KeyGenerateCommand.Render(KeyFileEntry.Generate(1), []), NewFile.SecretMode);
         foreach (var (file, password) in passwords)
             NewFile.Write(file, password + "\n", NewFile.SecretMode);
         NewFile.Write(configuration, text, NewFile.PublicMode);
@@ -90,30 +90,30 @@ internal static partial class ConfigInitCommand
     }
 
     /// <summary>Parses and validates the value of the <c>--nodes</c> option.</summary>
-    public static List<NodeEntry> Parse(string text)
+    public static List<NodeEntry> ParseNodeList(string text)
     {
         var nodes = new List<NodeEntry>();
         foreach (var part in text.Split(',', StringSplitOptions.TrimEntries))
         {
             var equals = part.IndexOf('=', StringComparison.Ordinal);
             if (equals < 0)
-                throw InvalidNodeList(part, "the = between name and address is missing");
+                throw CreateInvalidNodeListError(part, "the = between name and address is missing");
             var name = part[..equals];
             if (!NamePattern().IsMatch(name))
-                throw InvalidNodeList(part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
+                throw CreateInvalidNodeListError(part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
             if (nodes.Exists(node => node.Name == name))
-                throw InvalidNodeList(part, $"the name {name} is used twice");
+                throw CreateInvalidNodeListError(part, $"the name {name} is used twice");
             var links = part[(equals + 1)..].Split('+').Select(address => ParseAddress(part, address)).ToList();
             if (links.Count > LinksMax)
-                throw InvalidNodeList(part, $"the node has {Plural.Format(links.Count, "link")}, but the maximum is {LinksMax}");
+                throw CreateInvalidNodeListError(part, $"the node has {Plural.Format(links.Count, "link")}, but the maximum is {LinksMax}");
             if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link))) is { } duplicate)
-                throw InvalidNodeList(part, $"the address {duplicate} is used twice");
+                throw CreateInvalidNodeListError(part, $"the address {duplicate} is used twice");
             if (nodes.Count > 0 && nodes[0].Links.Count != links.Count)
-                throw InvalidNodeList(part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
+                throw CreateInvalidNodeListError(part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
             if (nodes.Count > 0 && links.Zip(nodes[0].Links).FirstOrDefault(static pair => DescribeAddressKind(pair.First) != DescribeAddressKind(pair.Second)) is { First: { } other, Second: { } first })
-                throw InvalidNodeList(part, $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; all addresses of a link must be able to reach each other");
+                throw CreateInvalidNodeListError(part, $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; all addresses of a link must be able to reach each other");
             if (nodes.Count == NodesMax)
-                throw InvalidNodeList(part, $"a cluster can have at most {NodesMax} nodes");
+                throw CreateInvalidNodeListError(part, $"a cluster can have at most {NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
         }
         return nodes;
@@ -122,9 +122,9 @@ internal static partial class ConfigInitCommand
     private static string ParseAddress(string part, string text)
     {
         if (!AddressLiteral.TryParse(text, out var address))
-            throw InvalidNodeList(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
+            throw CreateInvalidNodeListError(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
         if (NodeAddress.CheckNodeAddress(address.Address) is { } why)
-            throw InvalidNodeList(part, $"{address.Address} is {why}");
+            throw CreateInvalidNodeListError(part, $"{address.Address} is {why}");
         return new IPEndPoint(address.Address, address.Port == 0 ? DefaultPort : address.Port).ToString();
     }
 
@@ -134,7 +134,7 @@ internal static partial class ConfigInitCommand
         return $"an IPv{(address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4)}{(IPAddress.IsLoopback(address) ? " loopback" : "")} address";
     }
 
-    private static string Render(string cluster, List<NodeEntry> nodes)
+    private static string RenderConfiguration(string cluster, List<NodeEntry> nodes)
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
@@ -161,7 +161,7 @@ internal static partial class ConfigInitCommand
         return text.ToString();
     }
 
-    private static CliException InvalidNodeList(string part, string problem) =>
+    private static CliException CreateInvalidNodeListError(string part, string problem) =>
         new(ErrorCatalogue.BadNodeList, ("part", part), ("problem", problem));
 
     [GeneratedRegex("^[A-Za-z0-9][A-Za-z0-9._-]{0,62}\\z")]

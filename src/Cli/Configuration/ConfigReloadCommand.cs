@@ -28,11 +28,11 @@ internal static class ConfigReloadCommand
             await PrintImpactWarningAsync(context, daemon, cancellationToken);
             var response = await longTimeoutContext.WithinTimeoutAsync(
                 "reading the configuration files",
-                token => daemon.CallAsync("Reloading", call => daemon.Admin.ReloadAsync(new ReloadRequest { Apply = true, Everywhere = true }, call), token), cancellationToken);
+                token => daemon.CallAsync("Reloading", call => daemon.RawAdminService.ReloadAsync(new ReloadRequest { Apply = true, Everywhere = true }, call), token), cancellationToken);
             if (response.Cluster is { } cluster)
                 response.Cluster = await WaitUntilSettledAsync(context, daemon, cluster, deadline.Token, cancellationToken);
             PrintResult(context, response, await FindPendingRestartsAsync(context, daemon, response, cancellationToken));
-            await ThrowUnlessActiveAsync(context, daemon, response, limit, cancellationToken);
+            await ThrowUnlessCommittedAsync(context, daemon, response, limit, cancellationToken);
             return ExitCode.Ok;
         });
     }
@@ -41,7 +41,7 @@ internal static class ConfigReloadCommand
     private static async Task PrintImpactWarningAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         var dryRun = await context.WithinTimeoutAsync(
-            "reading the configuration file", token => daemon.CallAsync("Reading", call => daemon.Admin.ReloadAsync(new ReloadRequest(), call), token), cancellationToken);
+            "reading the configuration file", token => daemon.CallAsync("Reading", call => daemon.RawAdminService.ReloadAsync(new ReloadRequest(), call), token), cancellationToken);
         if (dryRun.Caution.Length > 0 && !context.Json) await context.Host.Error.WriteLineAsync(Escape.ForTerminal($"caution: {dryRun.Caution}"));
     }
 
@@ -70,7 +70,7 @@ internal static class ConfigReloadCommand
     /// <summary>Finds changes from an earlier reload that still need a restart. The current reload no longer reports them as differences.</summary>
     private static async Task<IReadOnlyList<Problem>> FindPendingRestartsAsync(CommandContext context, MembershipClient daemon, ReloadResponse response, CancellationToken cancellationToken) =>
         response.Cluster is { Settled: true } cluster && !response.Differences.Any(static difference => difference.NeedsRestart)
-            ? [.. FileProblems.FindAdditional(ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), cluster).Where(static problem => ProblemList.GetKind(problem) == "restart-needed")]
+            ? [.. ConfigurationFileProblems.FindNotShownInDiff(ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), cluster).Where(static problem => ProblemList.GetKind(problem) == "restart-needed")]
             : [];
 
     private static void PrintResult(CommandContext context, ReloadResponse response, IReadOnlyList<Problem> pendingRestarts) => context.WriteResult(
@@ -86,19 +86,19 @@ internal static class ConfigReloadCommand
         {
             var screen = new Screen(context.Host.Terminal);
             foreach (var error in response.Mistakes)
-                screen.AddLine(new Span($"{FormatLocation(error)}: {error.Message}", TextStyle.Bad));
+                screen.AddLine(new StyledSpan($"{FormatLocation(error)}: {error.Message}", TextStyle.Bad));
             if (response.Mistakes.Count == 0)
-                screen.AddLine(new Span(response.Differences.Count == 0 ? "the file matches this daemon's active configuration" : "changes (active -> file):"));
+                screen.AddLine(new StyledSpan(response.Differences.Count == 0 ? "the file matches this daemon's active configuration" : "changes (active -> file):"));
             ConfigurationDiffFormatter.AddDifferences(screen, response.Differences);
             if (response.Cluster is { Settled: true } cluster)
-                screen.AddLine(new Span($"{cluster.State.TrimEnd('.')}.", TextStyle.Good));
+                screen.AddLine(new StyledSpan($"{cluster.State.TrimEnd('.')}.", TextStyle.Good));
             foreach (var advice in RestartAdvice.ListInstructions(response.Differences))
-                screen.AddLine(new Span($"{advice}.", TextStyle.Warning));
+                screen.AddLine(new StyledSpan($"{advice}.", TextStyle.Warning));
             ConfigurationDiffFormatter.AddProblems(screen, pendingRestarts);
             return screen;
         });
 
-    private static async Task ThrowUnlessActiveAsync(CommandContext context, MembershipClient daemon, ReloadResponse response, TimeSpan limit, CancellationToken cancellationToken)
+    private static async Task ThrowUnlessCommittedAsync(CommandContext context, MembershipClient daemon, ReloadResponse response, TimeSpan limit, CancellationToken cancellationToken)
     {
         if (response.Mistakes is [var first, ..])
             throw new CliException(ErrorCatalogue.InvalidConfiguration,
@@ -108,10 +108,10 @@ internal static class ConfigReloadCommand
         if (response.Cluster is null)
         {
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            throw new CliException(ErrorCatalogue.ReloadsKeysOnly, ("node", status.NodeName), ("version", status.Version));
+            throw new CliException(ErrorCatalogue.DaemonReloadsKeysOnly, ("node", status.NodeName), ("version", status.Version));
         }
         if (!response.Cluster.Settled)
-            throw new CliException(ErrorCatalogue.ReloadTimedOut, ("limit", Durations.Format(limit)), ("state", response.Cluster.State.TrimEnd('.')));
+            throw new CliException(ErrorCatalogue.ReloadTimedOut, ("limit", DurationAndSizeText.FormatDuration(limit)), ("state", response.Cluster.State.TrimEnd('.')));
     }
 
     private static void WriteErrors(Utf8JsonWriter json, IEnumerable<ConfigurationMistake> errors) => json.WriteObjects("mistakes", errors, error =>

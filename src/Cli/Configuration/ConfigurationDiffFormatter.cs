@@ -13,10 +13,10 @@ internal sealed class ConfigurationDiffFormatter(string socket)
     {
         var screen = new Screen(terminal);
         foreach (var group in cluster.Files.GroupBy(static file => new NodeFile(file) { Node = 0, Name = "" }))
-            AddBlock(screen, string.Join(' ', group.Select(static file => file.Name.Length > 0 ? file.Name : $"node {file.Node}")), group.Key);
+            AddNodeFileBlock(screen, string.Join(' ', group.Select(static file => file.Name.Length > 0 ? file.Name : $"node {file.Node}")), group.Key);
         AddProblems(screen, problems);
         if (problems.Count == 0 || !cluster.Settled)
-            screen.AddLine(new Span($"{cluster.State.TrimEnd('.')}.", cluster.Settled ? TextStyle.Good : TextStyle.Warning));
+            screen.AddLine(new StyledSpan($"{cluster.State.TrimEnd('.')}.", cluster.Settled ? TextStyle.Good : TextStyle.Warning));
         return screen;
     }
 
@@ -26,7 +26,7 @@ internal sealed class ConfigurationDiffFormatter(string socket)
         foreach (var problem in problems)
         {
             var commandText = ProblemFormatter.FormatCommand(problem);
-            screen.AddLine(new Span($"{problem.Text} {problem.Next}{(commandText.Length > 0 ? $" ({commandText})" : "")}", TextStyle.Warning));
+            screen.AddLine(new StyledSpan($"{problem.Text} {problem.Next}{(commandText.Length > 0 ? $" ({commandText})" : "")}", TextStyle.Warning));
         }
     }
 
@@ -37,8 +37,8 @@ internal sealed class ConfigurationDiffFormatter(string socket)
     {
         foreach (var difference in differences)
             screen.AddLine(
-                new Span($"  {difference.What}: {difference.Running} -> {difference.File}"),
-                new Span(RestartAdvice.Describe(difference) is { } restart ? $"  ({restart})" : "", TextStyle.Warning));
+                new StyledSpan($"  {difference.What}: {difference.Running} -> {difference.File}"),
+                new StyledSpan(RestartAdvice.Describe(difference) is { } restart ? $"  ({restart})" : "", TextStyle.Warning));
     }
 
     /// <summary>Writes the cluster's configuration state and the state of each node's file as JSON properties.</summary>
@@ -68,7 +68,7 @@ internal sealed class ConfigurationDiffFormatter(string socket)
             json.WriteBoolean("needs_restart", difference.NeedsRestart);
         });
 
-    private void AddBlock(Screen screen, string names, NodeFile file)
+    private void AddNodeFileBlock(Screen screen, string names, NodeFile file)
     {
         var (description, tone) = EnumNames.Format(file.State, socket) switch
         {
@@ -78,7 +78,7 @@ internal sealed class ConfigurationDiffFormatter(string socket)
             "old" => ("unknown, the node runs an older version of membershipd", TextStyle.Warning),
             _ => ($"unreadable, {file.Problem}", TextStyle.Bad),
         };
-        screen.AddLine(new Span($"{names}: "), new Span(description, tone));
+        screen.AddLine(new StyledSpan($"{names}: "), new StyledSpan(description, tone));
         AddDifferences(screen, file.Differences);
     }
 }

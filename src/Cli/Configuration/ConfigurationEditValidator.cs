@@ -4,13 +4,13 @@ namespace Membership.Cli.Configuration;
 internal static class ConfigurationEditValidator
 {
     /// <summary>Throws if the edited text has errors. If the original file was already invalid, reports the original's errors instead.</summary>
-    public static async Task ValidateAsync(CliHost host, string file, EditedFile before, string after, CancellationToken cancellationToken)
+    public static async Task ValidateAsync(CliHost host, string file, AtomicallyEditedFile before, string after, CancellationToken cancellationToken)
     {
         if (await FindErrorsAsync(host, before.Encode(after), cancellationToken) is not { Count: > 0 } errors)
             return;
         if (await FindErrorsAsync(host, before.Encode(before.Text), cancellationToken) is { Count: > 0 } existingErrors)
-            throw new CliException(ErrorCatalogue.CannotChange, ("file", file), ("problem", $"it already has errors: {FormatErrors(existingErrors)}"));
-        throw new CliException(ErrorCatalogue.ChangeRefused, ("file", file), ("problem", FormatErrors(errors)));
+            throw new CliException(ErrorCatalogue.CannotEditConfiguration, ("file", file), ("problem", $"it already has errors: {FormatErrors(existingErrors)}"));
+        throw new CliException(ErrorCatalogue.ConfigurationEditRejected, ("file", file), ("problem", FormatErrors(errors)));
     }
 
     // Checks a copy in a temporary directory. Errors in referenced files, such as the key file, are ignored, because editing the node list neither causes nor fixes them.
@@ -21,7 +21,7 @@ internal static class ConfigurationEditValidator
         {
             var candidate = Path.Combine(folder.FullName, "membership.yaml");
             await File.WriteAllBytesAsync(candidate, bytes, cancellationToken);
-            var checkedFile = await CheckedConfiguration.ReadAsync(host, candidate, null, cancellationToken);
+            var checkedFile = await ConfigurationCheckOutput.ReadAsync(host, candidate, null, cancellationToken);
             return [.. checkedFile.Errors.Where(error => error.File == candidate)];
         }
         finally

@@ -11,7 +11,7 @@ internal static class NodeChangeCommands
     private const uint IdMax = ushort.MaxValue;
 
     /// <summary>Builds <c>node add</c>.</summary>
-    public static Command Add(CliHost host)
+    public static Command CreateAddCommand(CliHost host)
     {
         var name = new Argument<string>("NAME") { Description = "The node name, usually its host name." };
         var addresses = new Argument<string[]>("ADDRESS") { Description = "One address per cluster link, starting with link A. Add a port if it differs from that of the other nodes.", Arity = ArgumentArity.OneOrMore };
@@ -23,24 +23,24 @@ internal static class NodeChangeCommands
         command.SetAction((parse, cancellationToken) =>
         {
             var file = parse.GetRequiredValue(options.File);
-            var before = EditedFile.Read(file);
+            var before = AtomicallyEditedFile.Read(file);
             var text = new NodeListEditor(file, before.Text);
             var requestedName = parse.GetRequiredValue(name);
             if (!ConfigInitCommand.IsValidName(requestedName))
                 throw new CliException(ErrorCatalogue.BadName, ("option", name.Name), ("value", requestedName));
-            var node = new ListedNode(
+            var node = new NodeListEntry(
                 requestedName,
                 parse.GetValue(id) is { } number ? OptionValues.RequireInRange(id.Name, number, 1U, IdMax) : text.ChooseId(requestedName),
-                NodeAddresses.Read(requestedName, parse.GetRequiredValue(addresses), text.Listed),
-                parse.GetValue(votes) is { } count ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesMax) : null);
+                NodeAddressParser.Read(requestedName, parse.GetRequiredValue(addresses), text.ListedNodes),
+                parse.GetValue(votes) is { } count ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesPerNodeMax) : null);
             var after = text.WithNode(node);
-            return ValidateAndSaveAsync(host, parse, options, before, after, new Change("added", node, NodeSteps.AfterAdding(file, new NodeListEditor(file, after), node)), cancellationToken);
+            return ValidateAndSaveAsync(host, parse, options, before, after, new NodeListChange("added", node, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node)), cancellationToken);
         });
         return command;
     }
 
     /// <summary>Builds <c>node remove</c>.</summary>
-    public static Command Remove(CliHost host)
+    public static Command CreateRemoveCommand(CliHost host)
     {
         var name = new Argument<string>("NAME") { Description = "The name or id of the node." };
         var options = new ChangeOptions();
@@ -49,16 +49,16 @@ internal static class NodeChangeCommands
         command.SetAction((parse, cancellationToken) =>
         {
             var file = parse.GetRequiredValue(options.File);
-            var before = EditedFile.Read(file);
+            var before = AtomicallyEditedFile.Read(file);
             var text = new NodeListEditor(file, before.Text);
-            var node = Find(text.Listed, parse.GetRequiredValue(name));
+            var node = FindNode(text.ListedNodes, parse.GetRequiredValue(name));
             var after = text.WithoutNode(node);
-            return ValidateAndSaveAsync(host, parse, options, before, after, new Change("removed", node, NodeSteps.AfterRemoving(file, new NodeListEditor(file, after), node)), cancellationToken);
+            return ValidateAndSaveAsync(host, parse, options, before, after, new NodeListChange("removed", node, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node)), cancellationToken);
         });
         return command;
     }
 
-    private static async Task<int> ValidateAndSaveAsync(CliHost host, ParseResult parse, ChangeOptions options, EditedFile before, string after, Change change, CancellationToken cancellationToken)
+    private static async Task<int> ValidateAndSaveAsync(CliHost host, ParseResult parse, ChangeOptions options, AtomicallyEditedFile before, string after, NodeListChange change, CancellationToken cancellationToken)
     {
         var file = parse.GetRequiredValue(options.File);
         await ConfigurationEditValidator.ValidateAsync(host, file, before, after, cancellationToken);
@@ -74,7 +74,7 @@ internal static class NodeChangeCommands
         return ExitCode.Ok;
     }
 
-    private static IEnumerable<string> FormatSummary(string file, Change change)
+    private static IEnumerable<string> FormatSummary(string file, NodeListChange change)
     {
         yield return $"{change.Verb} {change.Node.Name} (id {change.Node.Id}, {string.Join(' ', change.Node.Links)}) {(change.Verb == "added" ? "to" : "from")} {file}";
         yield return "next:";
@@ -82,7 +82,7 @@ internal static class NodeChangeCommands
             yield return $"  {index + 1}. {step}";
     }
 
-    private static void WriteJson(Utf8JsonWriter json, string file, bool isWritten, Change change, IReadOnlyList<LineChange> lines)
+    private static void WriteJson(Utf8JsonWriter json, string file, bool isWritten, NodeListChange change, IReadOnlyList<LineChange> lines)
     {
         json.WriteString("file", Path.GetFullPath(file));
         json.WriteBoolean("written", isWritten);
@@ -95,17 +95,17 @@ internal static class NodeChangeCommands
         json.WriteObjects("lines", lines, line =>
         {
             json.WriteNumber("line", line.Number);
-            json.WriteString(line.IsNew ? "new" : "old", line.Text);
+            json.WriteString(line.IsAdded ? "new" : "old", line.Text);
         });
         json.WriteArray("next", change.NextSteps, json.WriteStringValue);
     }
 
-    private static ListedNode Find(IReadOnlyList<ListedNode> nodes, string requestedName) =>
+    private static NodeListEntry FindNode(IReadOnlyList<NodeListEntry> nodes, string requestedName) =>
         nodes.FirstOrDefault(node => node.Name == requestedName)
         ?? nodes.FirstOrDefault(node => node.Id.ToString(CultureInfo.InvariantCulture) == requestedName)
         ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", requestedName), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
 
-    private sealed record Change(string Verb, ListedNode Node, IReadOnlyList<string> NextSteps);
+    private sealed record NodeListChange(string Verb, NodeListEntry Node, IReadOnlyList<string> NextSteps);
 
     /// <summary>The options shared by <c>node add</c> and <c>node remove</c>.</summary>
     private sealed class ChangeOptions

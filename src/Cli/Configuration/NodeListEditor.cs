@@ -9,14 +9,14 @@ namespace Membership.Cli.Configuration;
 /// <remarks>A new node copies the quoting, key order and spacing of the last node. A node removed from a block-style list leaves a comment that reserves its id. If the node is added again, it gets its id and its position back.</remarks>
 internal sealed partial class NodeListEditor
 {
-    private const string Nodes = "nodes";
+    private const string NodesKey = "nodes";
 
     private readonly string _file;
     private readonly string _text;
     private readonly string _newLine;
     private readonly MappingSpan _root;
     private readonly SequenceSpan _list;
-    private readonly List<ListedNode> _nodes = [];
+    private readonly List<NodeListEntry> _nodes = [];
 
     // The text with comments replaced by spaces, so that offsets are unchanged and punctuation in comments is not mistaken for YAML.
     private readonly string _textWithoutComments;
@@ -31,53 +31,53 @@ internal sealed partial class NodeListEditor
         _newLine = text.Contains("\r\n", StringComparison.Ordinal) ? "\r\n" : "\n";
         try
         {
-            _root = YamlSpan.Read(text) as MappingSpan ?? throw CannotEdit("its top level is not a YAML mapping");
+            _root = YamlSpan.Read(text) as MappingSpan ?? throw CreateCannotEditError("its top level is not a YAML mapping");
         }
         catch (YamlException parseError)
         {
-            throw CannotEdit($"line {parseError.Start.Line} is not valid YAML: {parseError.Message}");
+            throw CreateCannotEditError($"line {parseError.Start.Line} is not valid YAML: {parseError.Message}");
         }
-        _list = _root.Find(Nodes) as SequenceSpan ?? throw CannotEdit("it has no list of nodes");
+        _list = _root.Find(NodesKey) as SequenceSpan ?? throw CreateCannotEditError("it has no list of nodes");
         foreach (var item in _list.Items)
-            _nodes.Add(ListedNode.FromYaml(item) ?? throw CannotEdit($"line {LineNumberAt(item.Start)} is not a node with name, id and links"));
+            _nodes.Add(NodeListEntry.FromYaml(item) ?? throw CreateCannotEditError($"line {LineNumberAt(item.Start)} is not a node with name, id and links"));
         _textWithoutComments = WithoutComments();
     }
 
     /// <summary>The nodes, in file order.</summary>
-    public IReadOnlyList<ListedNode> Listed => _nodes;
+    public IReadOnlyList<NodeListEntry> ListedNodes => _nodes;
 
     /// <summary>The top-level mapping of the configuration, for reading settings other than the node list.</summary>
-    public MappingSpan Options => _root;
+    public MappingSpan RootMapping => _root;
 
     /// <summary>Chooses the id for a new node: its former id if it was removed earlier and the id is free, otherwise the highest id ever assigned plus 1.</summary>
     public uint ChooseId(string name)
     {
-        var former = FormerNodes().ToList();
+        var former = FindRemovedNodes().ToList();
         var formerEntry = former.Find(node => node.Name == name);
         return formerEntry is not null && _nodes.TrueForAll(node => node.Id != formerEntry.Id) ? formerEntry.Id : _nodes.Select(static node => node.Id).Concat(former.Select(static node => node.Id)).Append(0U).Max() + 1;
     }
 
     /// <summary>Returns the configuration text with the node added.</summary>
-    public string WithNode(ListedNode node)
+    public string WithNode(NodeListEntry node)
     {
         if (_list.Items is not [.., var last])
-            throw CannotEdit("its list of nodes is empty");
-        var written = FormerNodes().FirstOrDefault(former => former.Name == node.Name && former.Id == node.Id) is { } former
+            throw CreateCannotEditError("its list of nodes is empty");
+        var written = FindRemovedNodes().FirstOrDefault(former => former.Name == node.Name && former.Id == node.Id) is { } former
             ? string.Concat(_text.AsSpan(0, former.Start), FormatBlockItem(last, node), _text.AsSpan(former.End))
             : _list.IsFlow ? AppendToFlowList((MappingSpan)last, node) : AppendToBlockList(last, node);
         return VerifyEdit(written, node.Name, node);
     }
 
     /// <summary>Returns the configuration text with the node removed.</summary>
-    public string WithoutNode(ListedNode node)
+    public string WithoutNode(NodeListEntry node)
     {
         if (_nodes.Count == 1)
-            throw CannotEdit($"{node.Name} is its only node");
+            throw CreateCannotEditError($"{node.Name} is its only node");
         var index = _nodes.IndexOf(node);
         return VerifyEdit(_list.IsFlow ? RemoveFromFlowList(index) : ReplaceWithIdComment(index, node), node.Name, null);
     }
 
-    private string AppendToBlockList(YamlSpan last, ListedNode node)
+    private string AppendToBlockList(YamlSpan last, NodeListEntry node)
     {
         var at = NextLineStart(last.End);
         var isEnd = at == _text.Length && !_text.EndsWith('\n');
@@ -87,10 +87,10 @@ internal sealed partial class NodeListEditor
         return string.Concat(_text.AsSpan(0, at), isEnd ? _newLine + lines : lines + _newLine, _text.AsSpan(at));
     }
 
-    private string FormatBlockItem(YamlSpan last, ListedNode node) =>
+    private string FormatBlockItem(YamlSpan last, NodeListEntry node) =>
         CopyFromTemplate((MappingSpan)last, node, LineStart(_textWithoutComments.LastIndexOf('-', last.Start - 1)));
 
-    private string AppendToFlowList(MappingSpan last, ListedNode node)
+    private string AppendToFlowList(MappingSpan last, NodeListEntry node)
     {
         var copy = CopyFromTemplate(last, node, last.Start);
         var indentation = _text[LineStart(last.Start)..last.Start];
@@ -107,7 +107,7 @@ internal sealed partial class NodeListEditor
         return string.Concat($"{_text[..last.End]},{_text[rest..lineEnd]}{_newLine}{indentation}{copy}", comma is null ? "" : ",", _text.AsSpan(lineEnd));
     }
 
-    private string ReplaceWithIdComment(int index, ListedNode node)
+    private string ReplaceWithIdComment(int index, NodeListEntry node)
     {
         var item = _list.Items[index];
         var start = LineStart(_textWithoutComments.LastIndexOf('-', item.Start - 1));
@@ -129,7 +129,7 @@ internal sealed partial class NodeListEditor
     }
 
     // Copies the template node's text, starting at offset "from", substituting the new node's values and dropping comments.
-    private string CopyFromTemplate(MappingSpan template, ListedNode node, int from)
+    private string CopyFromTemplate(MappingSpan template, NodeListEntry node, int from)
     {
         var links = (SequenceSpan)template.Find("links")!;   // The constructor verified that every node has links.
         var values = new Dictionary<YamlSpan, string>(ReferenceEqualityComparer.Instance)
@@ -153,7 +153,7 @@ internal sealed partial class NodeListEditor
         copy.Append(_textWithoutComments, at, template.End - at);
         if (node.Votes is not null && template.Find("votes") is null)
             AddVotes(copy, template, votes);
-        return EmptyLine().Replace(TrailingSpace().Replace(copy.ToString(), ""), "");
+        return EmptyLinePattern().Replace(TrailingSpacePattern().Replace(copy.ToString(), ""), "");
     }
 
     private void AddVotes(StringBuilder copy, MappingSpan template, string votes)
@@ -174,7 +174,7 @@ internal sealed partial class NodeListEditor
     };
 
     // Reparses the edited text to verify that the node was added or removed and that no other value changed, whatever the file's layout.
-    private string VerifyEdit(string changed, string name, ListedNode? expected)
+    private string VerifyEdit(string changed, string name, NodeListEntry? expected)
     {
         const string LayoutError = "its layout cannot be edited safely by mbr and must be changed by hand";
         NodeListEditor after;
@@ -184,12 +184,12 @@ internal sealed partial class NodeListEditor
         }
         catch (CliException)
         {
-            throw CannotEdit(LayoutError);
+            throw CreateCannotEditError(LayoutError);
         }
         var found = after._nodes.FindLast(node => node.Name == name);
         var isAsExpected = expected is null ? found is null
             : found is not null && found.Id == expected.Id && found.Links.SequenceEqual(expected.Links) && (found.Votes ?? 1) == (expected.Votes ?? 1);
-        return isAsExpected && after.CanonicalFormsWithout(name).SequenceEqual(CanonicalFormsWithout(name)) ? changed : throw CannotEdit(LayoutError);
+        return isAsExpected && after.CanonicalFormsWithout(name).SequenceEqual(CanonicalFormsWithout(name)) ? changed : throw CreateCannotEditError(LayoutError);
     }
 
     private IEnumerable<string> CanonicalFormsWithout(string name) =>
@@ -202,7 +202,7 @@ internal sealed partial class NodeListEditor
         var at = 0;
         foreach (var scalar in EnumerateScalars(_root).Append(new ScalarSpan("", ScalarStyle.Any, _text.Length, _text.Length)))
         {
-            foreach (var comment in Comment().EnumerateMatches(_text.AsSpan(at, scalar.Start - at)))
+            foreach (var comment in CommentPattern().EnumerateMatches(_text.AsSpan(at, scalar.Start - at)))
                 for (var i = 0; i < comment.Length; i++)
                     bare[at + comment.Index + i] = ' ';
             at = scalar.End;
@@ -217,15 +217,15 @@ internal sealed partial class NodeListEditor
         _ => [(ScalarSpan)part],
     };
 
-    private IEnumerable<FormerNode> FormerNodes()
+    private IEnumerable<RemovedNodeComment> FindRemovedNodes()
     {
         if (_list.IsFlow)
             yield break;
         var begin = _root.Entries.First(entry => entry.Value == _list).Key.End;
         var end = _root.Entries.Select(static entry => entry.Key.Start).Where(start => start > begin).DefaultIfEmpty(_text.Length).First();
-        foreach (Match match in FormerId().Matches(_text[..end]))
+        foreach (Match match in FormerIdPattern().Matches(_text[..end]))
             if (match.Index > begin && uint.TryParse(match.Groups["id"].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
-                yield return new FormerNode(match.Groups["name"].Value, id, match.Index, match.Index + match.Length);
+                yield return new RemovedNodeComment(match.Groups["name"].Value, id, match.Index, match.Index + match.Length);
     }
 
     private int? FindCommaAfter(YamlSpan item)
@@ -254,19 +254,19 @@ internal sealed partial class NodeListEditor
 
     private int LineNumberAt(int at) => _text.AsSpan(0, at).Count('\n') + 1;
 
-    private CliException CannotEdit(string problem) => new(ErrorCatalogue.CannotChange, ("file", _file), ("problem", problem));
+    private CliException CreateCannotEditError(string problem) => new(ErrorCatalogue.CannotEditConfiguration, ("file", _file), ("problem", problem));
 
-    private sealed record FormerNode(string Name, uint Id, int Start, int End);
+    private sealed record RemovedNodeComment(string Name, uint Id, int Start, int End);
 
     [GeneratedRegex(@"(?<!\S)#[^\r\n]*")]
-    private static partial Regex Comment();
+    private static partial Regex CommentPattern();
 
     [GeneratedRegex(@"^[ \t]*# id (?<id>[0-9]+) was (?<name>[A-Za-z0-9._-]+):[^\r\n]*", RegexOptions.Multiline)]
-    private static partial Regex FormerId();
+    private static partial Regex FormerIdPattern();
 
     [GeneratedRegex(@"[ \t]+(?=\r?\n)")]
-    private static partial Regex TrailingSpace();
+    private static partial Regex TrailingSpacePattern();
 
     [GeneratedRegex(@"(?<=\n)\r?\n")]
-    private static partial Regex EmptyLine();
+    private static partial Regex EmptyLinePattern();
 }

@@ -23,9 +23,9 @@ internal static class NodeStopCommand
             await using var daemon = await context.ConnectAsync(endpoint, cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
             if (parse.GetValue(node) is { } name && name != status.NodeName)
-                throw new CliException(ErrorCatalogue.WrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
+                throw new CliException(ErrorCatalogue.ConnectedToWrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
             await context.WithinTimeoutAsync(
-                "asking the daemon to leave", token => daemon.CallAsync("Leaving", call => daemon.Admin.LeaveAsync(new LeaveRequest(), call), token), cancellationToken);
+                "asking the daemon to leave", token => daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(new LeaveRequest(), call), token), cancellationToken);
             var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
             await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);
             context.WriteResult(
@@ -55,7 +55,7 @@ internal static class NodeStopCommand
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CliException(ErrorCatalogue.LeaveTimedOut, ("node", leavingNode.NodeName), ("limit", Durations.Format(limit)));
+            throw new CliException(ErrorCatalogue.LeaveTimedOut, ("node", leavingNode.NodeName), ("limit", DurationAndSizeText.FormatDuration(limit)));
         }
     }
 

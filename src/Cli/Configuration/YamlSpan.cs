@@ -83,7 +83,7 @@ internal sealed record MappingSpan(IReadOnlyList<MappingSpanEntry> Entries, bool
     public YamlSpan? Find(string key) => Entries.FirstOrDefault(entry => entry.Key is ScalarSpan scalar && scalar.Text == key)?.Value;
 
     /// <summary>Returns the scalar value of a key, or null if the key is absent or its value is not a scalar.</summary>
-    public string? Text(string key) => (Find(key) as ScalarSpan)?.Text;
+    public string? GetScalarText(string key) => (Find(key) as ScalarSpan)?.Text;
 }
 
 /// <summary>A key and its value in a YAML mapping.</summary>

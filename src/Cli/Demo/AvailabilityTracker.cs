@@ -4,7 +4,7 @@ namespace Membership.Cli.Demo;
 /// <param name="SentAt">When the request was sent, on the demo's clock.</param>
 /// <param name="CompletedAt">When the response arrived or the request failed.</param>
 /// <param name="Responder">The service instance that responded, or null if the request failed.</param>
-internal readonly record struct RequestResult(long SentAt, long CompletedAt, ServiceInstance? Responder);
+internal readonly record struct RequestResult(long SentAt, long CompletedAt, DemoServiceInstance? Responder);
 
 /// <summary>Statistics for requests to the demo service since the last reset.</summary>
 /// <param name="Succeeded">The number of requests that got a response.</param>
@@ -20,11 +20,11 @@ internal sealed record RequestStatistics(int Succeeded, int Failed, int SplitBra
 /// <summary>Tracks which service instance responded when, to measure downtime and detect two instances running at once (split brain).</summary>
 internal sealed class AvailabilityTracker(TimeProvider time)
 {
-    private readonly Dictionary<ServiceInstance, long> _replacedAt = []; // When each old instance was replaced. A demo has only a few.
+    private readonly Dictionary<DemoServiceInstance, long> _replacedAt = []; // When each old instance was replaced. A demo has only a few.
     private long? _lastResponseAt;
 
     /// <summary>The current instance: the one whose first response is the most recent.</summary>
-    public ServiceInstance? Owner { get; private set; }
+    public DemoServiceInstance? CurrentInstance { get; private set; }
 
     /// <summary>The statistics since the last call to <see cref="ResetStatistics"/>.</summary>
     public RequestStatistics Statistics { get; private set; } = RequestStatistics.None;
@@ -40,7 +40,7 @@ internal sealed class AvailabilityTracker(TimeProvider time)
         if (downtime > Statistics.LongestDowntime) Statistics = Statistics with { LongestDowntime = downtime };
         if (result.Responder is not { } responder)
         {
-            if (Owner is not null) Statistics = Statistics with { Failed = Statistics.Failed + 1 };
+            if (CurrentInstance is not null) Statistics = Statistics with { Failed = Statistics.Failed + 1 };
             return;
         }
 
@@ -50,10 +50,10 @@ internal sealed class AvailabilityTracker(TimeProvider time)
         {
             if (result.SentAt > since) Statistics = Statistics with { SplitBrainResponses = Statistics.SplitBrainResponses + 1 };
         }
-        else if (responder != Owner)
+        else if (responder != CurrentInstance)
         {
-            if (Owner is { } former) _replacedAt.Add(former, result.CompletedAt);
-            Owner = responder;
+            if (CurrentInstance is { } former) _replacedAt.Add(former, result.CompletedAt);
+            CurrentInstance = responder;
         }
     }
 }

@@ -16,7 +16,7 @@ internal sealed class DeliveryOrderVerifier
     private const int DifferencesMax = 20;
 
     private readonly Dictionary<string, ViewDeliveryLog> _viewLogs = [];
-    private readonly SortedDictionary<int, Reader> _readers = [];
+    private readonly SortedDictionary<int, NodeStreamCursor> _readers = [];
     private readonly List<string> _differences = [];
     private long _confirmedInClosedViews;
 
@@ -27,13 +27,13 @@ internal sealed class DeliveryOrderVerifier
     public long DifferenceCount { get; private set; }
 
     /// <summary>The number of messages delivered by at least two nodes, summed over all views.</summary>
-    public long Confirmed => _confirmedInClosedViews + _viewLogs.Values.Sum(log => log.Confirmed);
+    public long ConfirmedMessageCount => _confirmedInClosedViews + _viewLogs.Values.Sum(log => log.ConfirmedMessageCount);
 
     /// <summary>Starts tracking a node's stream, which can begin anywhere in the node's current view.</summary>
     public void StartTracking(int node)
     {
         StopTracking(node);
-        _readers[node] = new Reader(node);
+        _readers[node] = new NodeStreamCursor(node);
     }
 
     /// <summary>Stops tracking a node whose stream has ended because it was killed or disconnected.</summary>
@@ -48,21 +48,21 @@ internal sealed class DeliveryOrderVerifier
     {
         var reader = _readers[node];
         var previousLog = reader.Log;
-        if (previousLog is not null && reader.Next is { } count && !previousLog.RecordViewChange(view, count))
+        if (previousLog is not null && reader.NextOrdinal is { } count && !previousLog.RecordViewChange(view, count))
         {
             ReportDifference($"n{node} moved from view {previousLog.View} to {view} after {count} messages, but another node had delivered a different set");
         }
 
         if (!_viewLogs.TryGetValue(view, out var log)) _viewLogs[view] = log = new ViewDeliveryLog(view);
         reader.Log = log;
-        reader.IsFromStart = previousLog is not null;
-        reader.Next = reader.IsFromStart && (log.NextOrdinal == 0 || log.StartsAtViewStart) ? 0 : null;
+        reader.StartsAtViewStart = previousLog is not null;
+        reader.NextOrdinal = reader.StartsAtViewStart && (log.NextOrdinal == 0 || log.StartsAtViewStart) ? 0 : null;
         reader.Buffered.Clear();
         RemoveUnusedLogs();
     }
 
     /// <summary>Records a message from a node's stream and compares it with the other nodes' deliveries.</summary>
-    public void RecordDelivery(int node, in Delivered message)
+    public void RecordDelivery(int node, in DeliveredMessageKey message)
     {
         var reader = _readers[node];
         if (reader.Log is not { } log)
@@ -71,13 +71,13 @@ internal sealed class DeliveryOrderVerifier
             return;
         }
 
-        if (reader.Next is { } next && !log.IsRetained(next)) reader.Next = null;
-        var wasAppended = reader.Next is { } ordinal ? CompareOrAppend(reader, log, ordinal, message) : LocateReader(reader, log, message);
+        if (reader.NextOrdinal is { } next && !log.IsRetained(next)) reader.NextOrdinal = null;
+        var wasAppended = reader.NextOrdinal is { } ordinal ? CompareOrAppend(reader, log, ordinal, message) : LocateCursorInLog(reader, log, message);
         if (wasAppended) ProcessBufferedDeliveries(log);
     }
 
     /// <summary>Returns the comparison state of every view that currently has a node in it, largest first.</summary>
-    public IReadOnlyList<PartitionOrder> GetPartitions() =>
+    public IReadOnlyList<PartitionOrderStatus> GetPartitions() =>
         [.. _readers.Values
             .Where(reader => reader.Log is not null)
             .GroupBy(reader => reader.Log!) // Not null: filtered on the previous line.
@@ -85,24 +85,24 @@ internal sealed class DeliveryOrderVerifier
             .OrderByDescending(partition => partition.Nodes.Count)
             .ThenBy(partition => partition.Nodes[0])];
 
-    private static PartitionOrder Describe(ViewDeliveryLog log, List<Reader> readers)
+    private static PartitionOrderStatus Describe(ViewDeliveryLog log, List<NodeStreamCursor> readers)
     {
-        var located = readers.Where(reader => reader.Next is not null).ToList();
-        var common = located.Count == 0 ? 0 : located.Min(reader => reader.Next!.Value); // Not null: only readers with a known position are included.
+        var located = readers.Where(reader => reader.NextOrdinal is not null).ToList();
+        var common = located.Count == 0 ? 0 : located.Min(reader => reader.NextOrdinal!.Value); // Not null: only readers with a known position are included.
         var hash = log.IsRetained(common) ? log.HashAt(common) : 0;
-        return new PartitionOrder(log.View, [.. readers.Select(reader => reader.Node)], located.Count, common, hash);
+        return new PartitionOrderStatus(log.View, [.. readers.Select(reader => reader.Node)], located.Count, common, hash);
     }
 
-    private bool CompareOrAppend(Reader reader, ViewDeliveryLog log, long ordinal, in Delivered message)
+    private bool CompareOrAppend(NodeStreamCursor reader, ViewDeliveryLog log, long ordinal, in DeliveredMessageKey message)
     {
-        reader.Next = ordinal + 1;
+        reader.NextOrdinal = ordinal + 1;
         if (ordinal == log.NextOrdinal)
         {
-            log.Append(message, reader.IsFromStart);
+            log.Append(message, reader.StartsAtViewStart);
             return true;
         }
 
-        if (!log.Confirm(ordinal, message))
+        if (!log.TryConfirmDelivery(ordinal, message))
         {
             ReportDifference($"message {ordinal} of view {log.View}: n{reader.Node} delivered {message}, but another node delivered {log.MessageAt(ordinal)}");
         }
@@ -110,11 +110,11 @@ internal sealed class DeliveryOrderVerifier
         return false;
     }
 
-    private bool LocateReader(Reader reader, ViewDeliveryLog log, in Delivered message)
+    private bool LocateCursorInLog(NodeStreamCursor reader, ViewDeliveryLog log, in DeliveredMessageKey message)
     {
-        if (log.NextOrdinal == 0 && !_readers.Values.Any(other => other.Log == log && other.Next is not null))
+        if (log.NextOrdinal == 0 && !_readers.Values.Any(other => other.Log == log && other.NextOrdinal is not null))
         {
-            reader.Next = 1;
+            reader.NextOrdinal = 1;
             log.Append(message, isFirstOfView: false);
             return true;
         }
@@ -146,8 +146,8 @@ internal sealed class DeliveryOrderVerifier
             reader.Buffered.Clear();
             foreach (var message in buffered)
             {
-                if (reader.Next is { } ordinal) CompareOrAppend(reader, log, ordinal, message);
-                else LocateReader(reader, log, message);
+                if (reader.NextOrdinal is { } ordinal) CompareOrAppend(reader, log, ordinal, message);
+                else LocateCursorInLog(reader, log, message);
             }
         }
     }
@@ -158,7 +158,7 @@ internal sealed class DeliveryOrderVerifier
         if (_viewLogs.Count <= ViewLogsMax) return;
         foreach (var log in _viewLogs.Values.Where(log => _readers.Values.All(reader => reader.Log != log)).ToList())
         {
-            _confirmedInClosedViews += log.Confirmed;
+            _confirmedInClosedViews += log.ConfirmedMessageCount;
             _viewLogs.Remove(log.View);
         }
     }
@@ -172,19 +172,19 @@ internal sealed class DeliveryOrderVerifier
         if (_differences.Count < DifferencesMax) _differences.Add(description);
     }
 
-    private sealed class Reader(int node)
+    private sealed class NodeStreamCursor(int node)
     {
         public int Node { get; } = node;
 
         public ViewDeliveryLog? Log { get; set; }
 
         /// <summary>The ordinal of the node's next message in the view, or null until its position is known.</summary>
-        public long? Next { get; set; }
+        public long? NextOrdinal { get; set; }
 
         /// <summary>Whether the node's stream included the installation of the view, so that its first message is the view's first message.</summary>
-        public bool IsFromStart { get; set; }
+        public bool StartsAtViewStart { get; set; }
 
-        public Queue<Delivered> Buffered { get; } = [];
+        public Queue<DeliveredMessageKey> Buffered { get; } = [];
     }
 }
 
@@ -194,4 +194,4 @@ internal sealed class DeliveryOrderVerifier
 /// <param name="LocatedNodes">The number of those nodes whose position in the total order is known.</param>
 /// <param name="CommonMessages">The number of messages in this view that all nodes with a known position have delivered.</param>
 /// <param name="Hash">The running hash over those messages.</param>
-internal sealed record PartitionOrder(string View, IReadOnlyList<int> Nodes, int LocatedNodes, long CommonMessages, ulong Hash);
+internal sealed record PartitionOrderStatus(string View, IReadOnlyList<int> Nodes, int LocatedNodes, long CommonMessages, ulong Hash);

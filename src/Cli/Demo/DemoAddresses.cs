@@ -8,7 +8,7 @@ namespace Membership.Cli.Demo;
 internal sealed record DemoAddresses(int Port)
 {
     /// <summary>The number of links per node.</summary>
-    public const int Links = 2;
+    public const int LinksPerNode = 2;
 
     // Stay below the kernel's ephemeral port range (from 32768 by default), so that no outgoing connection takes the port later.
     private const int PortMin = 20_000;
@@ -19,10 +19,10 @@ internal sealed record DemoAddresses(int Port)
     public IPEndPoint GetEndpoint(int node, int link) => new(new IPAddress([127, 0, (byte)link, (byte)(10 + node)]), Port);
 
     /// <summary>The address of the demo service. Like a virtual IP, it does not belong to any node.</summary>
-    public IPEndPoint Service => new(new IPAddress([127, 0, 0, 99]), Port);
+    public IPEndPoint ServiceEndpoint => new(new IPAddress([127, 0, 0, 99]), Port);
 
     /// <summary>Finds a port that is free on all node and service addresses. Returns null if <see cref="AttemptsMax"/> random ports were all in use.</summary>
-    public static DemoAddresses? Find(int nodes, Random random)
+    public static DemoAddresses? FindWithFreePort(int nodes, Random random)
     {
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
@@ -37,13 +37,13 @@ internal sealed record DemoAddresses(int Port)
     {
         for (var node = 1; node <= nodes; node++)
         {
-            for (var link = 0; link < Links; link++)
+            for (var link = 0; link < LinksPerNode; link++)
             {
                 if (!CanBind(GetEndpoint(node, link), SocketType.Dgram, ProtocolType.Udp) || !CanBind(GetEndpoint(node, link), SocketType.Stream, ProtocolType.Tcp)) return false;
             }
         }
 
-        return CanBind(Service, SocketType.Stream, ProtocolType.Tcp);
+        return CanBind(ServiceEndpoint, SocketType.Stream, ProtocolType.Tcp);
     }
 
     private static bool CanBind(IPEndPoint address, SocketType type, ProtocolType protocol)

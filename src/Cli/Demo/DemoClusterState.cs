@@ -17,16 +17,16 @@ internal sealed class DemoNodeState(int id)
     public View? View { get; set; }
 
     /// <summary>Whether the node is in a transitional view, between two regular views.</summary>
-    public bool InTransition { get; set; }
+    public bool IsInTransitionalView { get; set; }
 
     /// <summary>The node's latest status, or null if the last status request got no response.</summary>
     public GetStatusResponse? Status { get; set; }
 
     /// <summary>The number of messages that the node has delivered since the demo started, across daemon restarts.</summary>
-    public long Delivered { get; set; }
+    public long DeliveredCount { get; set; }
 
     /// <summary>The node's recent delivery rate, in messages per second.</summary>
-    public double Rate { get; set; }
+    public double DeliveriesPerSecond { get; set; }
 
     /// <summary>The node's resource table. Null until the node reports it and while its daemon is not running.</summary>
     public ResourceTable? Resources { get; set; }
@@ -35,7 +35,7 @@ internal sealed class DemoNodeState(int id)
     public long? FrozenUntil { get; set; }
 
     /// <summary>The members of the node's view in ascending order. Empty if it has no view.</summary>
-    public IReadOnlyList<int> Members => View is null ? [] : [.. View.Members.Select(member => (int)member.Node)];
+    public IReadOnlyList<int> ViewMembers => View is null ? [] : [.. View.Members.Select(member => (int)member.Node)];
 
     internal long DeliveredAtLastSample { get; set; }
 
@@ -76,17 +76,17 @@ internal sealed class DemoClusterState
     public AvailabilityTracker Availability { get; }
 
     /// <summary>The service's status from the newest resource table of any node, or null if no node has reported one. A frozen or partitioned node may have an older table.</summary>
-    public ResourceStatus? Service => Nodes.Select(node => node.Resources).OfType<ResourceTable>()
+    public ResourceStatus? ServiceStatus => Nodes.Select(node => node.Resources).OfType<ResourceTable>()
         .MaxBy(table => (table.Era, table.Place, table.Quorate))?.Resources.FirstOrDefault(resource => resource.Name == DemoService.ResourceName);
 
     /// <summary>The currently injected faults.</summary>
     public FaultPlan Faults { get; private set; } = FaultPlan.None;
 
     /// <summary>The number of delivery receipts for the messages that the demo generates.</summary>
-    public long Receipts { get; private set; }
+    public long ReceiptCount { get; private set; }
 
     /// <summary>The number of generated messages whose receipt reported a failure.</summary>
-    public long Failed { get; private set; }
+    public long FailedMessageCount { get; private set; }
 
     /// <summary>A description of each daemon exit that the demo did not request.</summary>
     public IReadOnlyList<string> UnexpectedExits => _unexpectedExits;
@@ -107,7 +107,7 @@ internal sealed class DemoClusterState
     {
         var wanted = nodes.Order().ToList();
         var first = this[wanted[0]].View;
-        return first is not null && wanted.All(node => this[node].View?.Id == first.Id && !this[node].InTransition && this[node].Members.SequenceEqual(wanted));
+        return first is not null && wanted.All(node => this[node].View?.Id == first.Id && !this[node].IsInTransitionalView && this[node].ViewMembers.SequenceEqual(wanted));
     }
 
     /// <summary>Applies one event. Returns the line to log for it, or null if there is none.</summary>
@@ -124,39 +124,39 @@ internal sealed class DemoClusterState
     {
         switch (demoEvent)
         {
-            case DemoEvent.Started started:
+            case DemoEvent.DaemonStarted started:
                 this[started.Node].ProcessId = started.ProcessId;
                 return $"n{started.Node} started (pid {started.ProcessId})";
-            case DemoEvent.Exited exited:
+            case DemoEvent.DaemonExited exited:
                 return OnExited(exited);
             case DemoEvent.StreamOpened began:
                 OrderVerifier.StartTracking(began.Node);
                 return null;
-            case DemoEvent.Stream stream:
-                return OnStream(this[stream.Node], stream.Events);
+            case DemoEvent.RingEventsReceived stream:
+                return OnRingEvents(this[stream.Node], stream.Events);
             case DemoEvent.StreamEnded ended:
                 OrderVerifier.StopTracking(ended.Node);
                 this[ended.Node].View = null;
-                this[ended.Node].InTransition = false;
+                this[ended.Node].IsInTransitionalView = false;
                 return ended.Reason is null ? null : $"n{ended.Node}: event stream closed: {ended.Reason}";
-            case DemoEvent.Status status:
+            case DemoEvent.StatusPolled status:
                 this[status.Node].Status = status.Response;
                 return null;
-            case DemoEvent.Resources resources:
+            case DemoEvent.ResourceTableChanged resources:
                 return OnResources(this[resources.Node], resources.Table);
             case DemoEvent.RequestCompleted completed:
                 return OnRequestCompleted(completed.Result);
             case DemoEvent.StatisticsReset:
                 Availability.ResetStatistics();
                 return null;
-            case DemoEvent.Receipts receipts:
-                Receipts += receipts.Delivered;
-                Failed += receipts.Failed;
+            case DemoEvent.ReceiptsReceived receipts:
+                ReceiptCount += receipts.Delivered;
+                FailedMessageCount += receipts.Failed;
                 return null;
-            case DemoEvent.Faults faults:
+            case DemoEvent.FaultsChanged faults:
                 Faults = faults.Plan;
                 return $"faults: {faults.Plan.Describe(Nodes.Count)}";
-            case DemoEvent.Frozen frozen:
+            case DemoEvent.NodeFrozen frozen:
                 this[frozen.Node].FrozenUntil = _time.GetTimestamp() + (long)(frozen.Duration.TotalSeconds * _time.TimestampFrequency);
                 return $"n{frozen.Node} frozen for {frozen.Duration.TotalSeconds:0.#} s";
             case DemoEvent.StepEnded step:
@@ -171,7 +171,7 @@ internal sealed class DemoClusterState
         }
     }
 
-    private string OnExited(DemoEvent.Exited exited)
+    private string OnExited(DemoEvent.DaemonExited exited)
     {
         var node = this[exited.Node];
         node.ProcessId = null;
@@ -188,19 +188,19 @@ internal sealed class DemoClusterState
     // Logs each change of the service's state or owner once, when the first node reports it.
     private string? OnResources(DemoNodeState node, ResourceTable table)
     {
-        var before = Service;
+        var before = ServiceStatus;
         node.Resources = table;
-        return Service is { } now && (now.State, now.Owner) != (before?.State, before?.Owner) ? DemoText.FormatService(now) : null;
+        return ServiceStatus is { } now && (now.State, now.Owner) != (before?.State, before?.Owner) ? DemoText.FormatService(now) : null;
     }
 
     private string? OnRequestCompleted(RequestResult answer)
     {
-        var before = Availability.Owner;
+        var before = Availability.CurrentInstance;
         Availability.Add(answer);
-        return Availability.Owner is { } owner && owner != before ? $"the service is responding from n{owner.Node}" : null;
+        return Availability.CurrentInstance is { } owner && owner != before ? $"the service is responding from n{owner.Node}" : null;
     }
 
-    private string? OnStream(DemoNodeState node, IReadOnlyList<RingEvent> events)
+    private string? OnRingEvents(DemoNodeState node, IReadOnlyList<RingEvent> events)
     {
         string? line = null;
         foreach (var item in events)
@@ -224,17 +224,17 @@ internal sealed class DemoClusterState
     private string? OnView(DemoNodeState node, View view)
     {
         OrderVerifier.EnterView(node.Id, view.Id);
-        node.InTransition = view.Transitional;
+        node.IsInTransitionalView = view.Transitional;
         if (view.Transitional) return null;
         node.View = view;
-        return $"n{node.Id}: view {view.Number}, members {DemoText.FormatNodes(node.Members)}";
+        return $"n{node.Id}: view {view.Number}, members {DemoText.FormatNodes(node.ViewMembers)}";
     }
 
     private void OnMessage(DemoNodeState node, RingMessage message)
     {
-        node.Delivered++;
+        node.DeliveredCount++;
         var payload = message.Sha256.Length >= sizeof(ulong) ? BinaryPrimitives.ReadUInt64BigEndian(message.Sha256.Span) : 0;
-        OrderVerifier.RecordDelivery(node.Id, new Delivered(message.Seq, message.Index, message.Sender, message.Counter, payload));
+        OrderVerifier.RecordDelivery(node.Id, new DeliveredMessageKey(message.Seq, message.Index, message.Sender, message.Counter, payload));
     }
 
     private void UpdateRates()
@@ -243,8 +243,8 @@ internal sealed class DemoClusterState
         {
             var passed = _time.GetElapsedTime(node.LastSampleAt);
             if (passed < RateWindow) continue;
-            node.Rate = (node.Delivered - node.DeliveredAtLastSample) / passed.TotalSeconds;
-            node.DeliveredAtLastSample = node.Delivered;
+            node.DeliveriesPerSecond = (node.DeliveredCount - node.DeliveredAtLastSample) / passed.TotalSeconds;
+            node.DeliveredAtLastSample = node.DeliveredCount;
             node.LastSampleAt = _time.GetTimestamp();
             if (node.FrozenUntil < node.LastSampleAt) node.FrozenUntil = null;
         }

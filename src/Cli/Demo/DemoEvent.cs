@@ -10,28 +10,28 @@ internal abstract record DemoEvent
     }
 
     /// <summary>A daemon was started.</summary>
-    public sealed record Started(int Node, int ProcessId) : DemoEvent;
+    public sealed record DaemonStarted(int Node, int ProcessId) : DemoEvent;
 
     /// <summary>A daemon exited. <c>Expected</c> is true if the demo stopped or killed it.</summary>
-    public sealed record Exited(int Node, int Code, bool Expected) : DemoEvent;
+    public sealed record DaemonExited(int Node, int Code, bool Expected) : DemoEvent;
 
     /// <summary>A node's stream of views and messages was opened.</summary>
     public sealed record StreamOpened(int Node) : DemoEvent;
 
     /// <summary>A batch of events arrived on a node's stream.</summary>
-    public sealed record Stream(int Node, IReadOnlyList<RingEvent> Events) : DemoEvent;
+    public sealed record RingEventsReceived(int Node, IReadOnlyList<RingEvent> Events) : DemoEvent;
 
-    /// <summary>A node's stream closed. <c>Reason</c> is null if the daemon exited, which <see cref="Exited"/> reports separately.</summary>
+    /// <summary>A node's stream closed. <c>Reason</c> is null if the daemon exited, which <see cref="DaemonExited"/> reports separately.</summary>
     public sealed record StreamEnded(int Node, string? Reason) : DemoEvent;
 
     /// <summary>A status request to a node completed. The response is null if the request timed out.</summary>
-    public sealed record Status(int Node, GetStatusResponse? Response) : DemoEvent;
+    public sealed record StatusPolled(int Node, GetStatusResponse? Response) : DemoEvent;
 
     /// <summary>Receipts arrived for messages sent through a node.</summary>
-    public sealed record Receipts(int Node, int Delivered, int Failed) : DemoEvent;
+    public sealed record ReceiptsReceived(int Node, int Delivered, int Failed) : DemoEvent;
 
     /// <summary>A node's resource table changed.</summary>
-    public sealed record Resources(int Node, ResourceTable Table) : DemoEvent;
+    public sealed record ResourceTableChanged(int Node, ResourceTable Table) : DemoEvent;
 
     /// <summary>A request to the demo service succeeded or failed.</summary>
     public sealed record RequestCompleted(RequestResult Result) : DemoEvent;
@@ -40,10 +40,10 @@ internal abstract record DemoEvent
     public sealed record StatisticsReset : DemoEvent;
 
     /// <summary>The injected faults changed.</summary>
-    public sealed record Faults(FaultPlan Plan) : DemoEvent;
+    public sealed record FaultsChanged(FaultPlan Plan) : DemoEvent;
 
     /// <summary>A node's ring thread was frozen for the given duration.</summary>
-    public sealed record Frozen(int Node, TimeSpan Duration) : DemoEvent;
+    public sealed record NodeFrozen(int Node, TimeSpan Duration) : DemoEvent;
 
     /// <summary>A line of text to show to the user.</summary>
     public sealed record Note(string Text) : DemoEvent;

@@ -83,7 +83,7 @@ internal sealed class DemoFolder : IDisposable
         var yaml = new StringBuilder("cluster: demo\nkey_file: demo.key\ntiming: lan\nquorum: { mode: majority }\nnodes:\n");
         for (var node = 1; node <= nodes; node++)
         {
-            var links = string.Join(", ", Enumerable.Range(0, DemoAddresses.Links).Select(link => $"\"{addresses.GetEndpoint(node, link)}\""));
+            var links = string.Join(", ", Enumerable.Range(0, DemoAddresses.LinksPerNode).Select(link => $"\"{addresses.GetEndpoint(node, link)}\""));
             yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, links: [{links}] }}\n");
         }
 

@@ -23,10 +23,10 @@ internal abstract record DemoAction
     public sealed record PacketLoss : DemoAction;
 
     /// <summary>Moves the service to the next node.</summary>
-    public sealed record Move : DemoAction;
+    public sealed record MoveService : DemoAction;
 
     /// <summary>Removes all injected network faults.</summary>
-    public sealed record Heal : DemoAction;
+    public sealed record HealNetwork : DemoAction;
 
     /// <summary>Ends the demo.</summary>
     public sealed record Quit : DemoAction;
@@ -51,8 +51,8 @@ internal sealed class DemoKeys(int nodes)
             'p' => new DemoAction.Partition(),
             'a' => new DemoAction.OneWayFailure(),
             'l' => new DemoAction.PacketLoss(),
-            'm' => new DemoAction.Move(),
-            'h' => new DemoAction.Heal(),
+            'm' => new DemoAction.MoveService(),
+            'h' => new DemoAction.HealNetwork(),
             'q' => new DemoAction.Quit(),
             _ => null,
         };

@@ -70,9 +70,9 @@ internal sealed class JsonOutput(TextWriter writer) : IDemoOutput
     {
         json.WriteString("event", "state");
         json.WriteNumber("at_ms", (long)state.Elapsed.TotalMilliseconds);
-        json.WriteNumber("messages_compared", state.OrderVerifier.Confirmed);
+        json.WriteNumber("messages_compared", state.OrderVerifier.ConfirmedMessageCount);
         json.WriteNumber("differences", state.OrderVerifier.DifferenceCount);
-        if (state.Service is { } service)
+        if (state.ServiceStatus is { } service)
         {
             json.WriteStartObject("service");
             json.WriteString("state", service.State.ToString().ToLowerInvariant());

@@ -47,27 +47,27 @@ internal sealed class DemoScreen : IDemoOutput
     {
         var keys = new Screen(terminal);
         keys.AddLine();
-        keys.AddLine(new Span($" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
+        keys.AddLine(new StyledSpan($" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
 
         var screen = new Screen(terminal);
-        screen.AddLine(new Span($" membership demo  {cluster.Nodes.Count} nodes on this host  {folder}"));
-        screen.AddLine(new Span(" faults: "), cluster.Faults.IsNone ? new Span("none") : new Span(cluster.Faults.Describe(cluster.Nodes.Count), TextStyle.Warning));
+        screen.AddLine(new StyledSpan($" membership demo  {cluster.Nodes.Count} nodes on this host  {folder}"));
+        screen.AddLine(new StyledSpan(" faults: "), cluster.Faults.IsNone ? new StyledSpan("none") : new StyledSpan(cluster.Faults.Describe(cluster.Nodes.Count), TextStyle.Warning));
         screen.AddLine();
         BuildNodeTable(cluster).WriteTo(screen);
         screen.AddLine();
         foreach (var component in cluster.OrderVerifier.GetPartitions())
-            screen.AddLine(new Span($" {DemoText.FormatOrder(component, cluster.OrderVerifier)}", cluster.OrderVerifier.DifferenceCount > 0 ? TextStyle.Bad : TextStyle.Good));
-        screen.AddLine(new Span($" total: {DemoText.FormatCount(cluster.OrderVerifier.Confirmed)} messages compared between nodes, {DemoText.FormatCount(cluster.Receipts)} sends confirmed, {DemoText.FormatCount(cluster.Failed)} sends failed"));
-        if (cluster.Service is { } service)
+            screen.AddLine(new StyledSpan($" {DemoText.FormatOrder(component, cluster.OrderVerifier)}", cluster.OrderVerifier.DifferenceCount > 0 ? TextStyle.Bad : TextStyle.Good));
+        screen.AddLine(new StyledSpan($" total: {DemoText.FormatCount(cluster.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes, {DemoText.FormatCount(cluster.ReceiptCount)} sends confirmed, {DemoText.FormatCount(cluster.FailedMessageCount)} sends failed"));
+        if (cluster.ServiceStatus is { } service)
         {
-            screen.AddLine(new Span($" http://{cluster.ServiceAddress} is served by resource {DemoText.FormatService(service)}"));
-            screen.AddLine(new Span($" since the last key press: {DemoText.FormatRequestStatistics(cluster.Availability.Statistics)}", cluster.Availability.Statistics.SplitBrainResponses > 0 ? TextStyle.Bad : TextStyle.Good));
+            screen.AddLine(new StyledSpan($" http://{cluster.ServiceAddress} is served by resource {DemoText.FormatService(service)}"));
+            screen.AddLine(new StyledSpan($" since the last key press: {DemoText.FormatRequestStatistics(cluster.Availability.Statistics)}", cluster.Availability.Statistics.SplitBrainResponses > 0 ? TextStyle.Bad : TextStyle.Good));
         }
 
         screen.AddLine();
-        screen.AddMostRecent(
-            cluster.LogEntries.TakeLast(LogEntriesShown).Select(static entry => (IReadOnlyList<Span>)
-                [new Span(entry.At.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture).PadLeft(9), TextStyle.Dim), new Span($"  {entry.Text}")]),
+        screen.AddMostRecentLines(
+            cluster.LogEntries.TakeLast(LogEntriesShown).Select(static entry => (IReadOnlyList<StyledSpan>)
+                [new StyledSpan(entry.At.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture).PadLeft(9), TextStyle.Dim), new StyledSpan($"  {entry.Text}")]),
             reservedRows: keys.Height);
         screen.Append(keys);
         return screen;
@@ -79,40 +79,40 @@ internal sealed class DemoScreen : IDemoOutput
         foreach (var node in cluster.Nodes)
         {
             table.AddRow(
-                new Span($"n{node.Id}"),
+                new StyledSpan($"n{node.Id}"),
                 FormatState(node),
-                new Span(node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "-"),
-                new Span(node.View?.Number.ToString(CultureInfo.InvariantCulture) ?? "-"),
-                new Span(node.View is null ? "-" : DemoText.FormatNodes(node.Members)),
+                new StyledSpan(node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "-"),
+                new StyledSpan(node.View?.Number.ToString(CultureInfo.InvariantCulture) ?? "-"),
+                new StyledSpan(node.View is null ? "-" : DemoText.FormatNodes(node.ViewMembers)),
                 FormatQuorum(node),
                 FormatLinks(node, "A"),
                 FormatLinks(node, "B"),
-                new Span(node.View is null ? "-" : node.Rate.ToString("0", CultureInfo.InvariantCulture)));
+                new StyledSpan(node.View is null ? "-" : node.DeliveriesPerSecond.ToString("0", CultureInfo.InvariantCulture)));
         }
 
         return table;
     }
 
-    private static Span FormatState(DemoNodeState node)
+    private static StyledSpan FormatState(DemoNodeState node)
     {
-        if (node.ProcessId is null) return new Span("stopped", TextStyle.Bad);
-        if (node.FrozenUntil is not null) return new Span("frozen", TextStyle.Warning);
-        if (node.View is null) return new Span("starting", TextStyle.Warning);
-        if (node.Status is null) return new Span("no response", TextStyle.Warning);
-        return node.InTransition || node.Status.RingState != "operational" ? new Span(node.Status.RingState, TextStyle.Warning) : new Span("member", TextStyle.Good);
+        if (node.ProcessId is null) return new StyledSpan("stopped", TextStyle.Bad);
+        if (node.FrozenUntil is not null) return new StyledSpan("frozen", TextStyle.Warning);
+        if (node.View is null) return new StyledSpan("starting", TextStyle.Warning);
+        if (node.Status is null) return new StyledSpan("no response", TextStyle.Warning);
+        return node.IsInTransitionalView || node.Status.RingState != "operational" ? new StyledSpan(node.Status.RingState, TextStyle.Warning) : new StyledSpan("member", TextStyle.Good);
     }
 
-    private static Span FormatQuorum(DemoNodeState node) => node.Status switch
+    private static StyledSpan FormatQuorum(DemoNodeState node) => node.Status switch
     {
-        null => new Span("-"),
-        { Quorate: true } status => new Span($"yes {status.Votes}/{status.VotesExpected}", TextStyle.Good),
-        var status => new Span($"no {status.Votes}/{status.VotesExpected}", TextStyle.Bad),
+        null => new StyledSpan("-"),
+        { Quorate: true } status => new StyledSpan($"yes {status.Votes}/{status.VotesExpected}", TextStyle.Good),
+        var status => new StyledSpan($"no {status.Votes}/{status.VotesExpected}", TextStyle.Bad),
     };
 
     // Summarizes the named link to all peers, with the median of the measured round-trip times. Example: "4 up 180 us".
-    private static Span FormatLinks(DemoNodeState node, string name)
+    private static StyledSpan FormatLinks(DemoNodeState node, string name)
     {
-        if (node.Status is null) return new Span("-");
+        if (node.Status is null) return new StyledSpan("-");
         var links = node.Status.Nodes.SelectMany(peer => peer.Links).Where(link => link.Name == name).ToList();
         var parts = new List<string>();
         foreach (var (state, label) in ((LinkState, string)[])[(LinkState.Up, "up"), (LinkState.OneWay, "one-way"), (LinkState.Down, "down")])
@@ -124,6 +124,6 @@ internal sealed class DemoScreen : IDemoOutput
         var roundTripTimes = links.Where(link => link.RttUs > 0).Select(link => link.RttUs).Order().ToList();
         if (roundTripTimes.Count > 0) parts.Add($"{roundTripTimes[roundTripTimes.Count / 2].ToString(CultureInfo.InvariantCulture)} us");
         var tone = links.Exists(static link => link.State == LinkState.Down) ? TextStyle.Bad : links.Exists(static link => link.State == LinkState.OneWay) ? TextStyle.Warning : TextStyle.Good;
-        return parts.Count == 0 ? new Span("-") : new Span(string.Join(' ', parts), tone);
+        return parts.Count == 0 ? new StyledSpan("-") : new StyledSpan(string.Join(' ', parts), tone);
     }
 }

@@ -20,7 +20,7 @@ internal static class DemoService
     private const int Backlog = 256;
     private const int RequestBytesMax = 4096;
     private const int SocketLevel = 1;   // SOL_SOCKET
-    private const int ReusePort = 15;    // SO_REUSEPORT
+    private const int ReusePortOption = 15;    // SO_REUSEPORT
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Builds the <c>resources</c> section of the configuration that makes the cluster run this service.</summary>
@@ -43,16 +43,16 @@ internal static class DemoService
         {
             var addressText = parse.GetValue(address);
             if (!IPEndPoint.TryParse(addressText ?? "", out var endpoint)) throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"--address must be IP:PORT, but is {addressText}"), ("help", "mbr demo --help"));
-            await ServeAsync(endpoint, ServiceInstance.FromHoldVariable(host.Environment(ServiceInstance.HoldVariable)), host.Time, cancellationToken);
+            await ServeAsync(endpoint, DemoServiceInstance.FromKeeperMarker(host.GetEnvironmentVariable(DemoServiceInstance.KeeperMarkerVariable)), host.Time, cancellationToken);
             return ExitCode.Ok;
         });
         return command;
     }
 
-    private static async Task ServeAsync(IPEndPoint address, ServiceInstance instance, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task ServeAsync(IPEndPoint address, DemoServiceInstance instance, TimeProvider time, CancellationToken cancellationToken)
     {
         using var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        listener.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
+        listener.SetRawSocketOption(SocketLevel, ReusePortOption, BitConverter.GetBytes(1));
         listener.Bind(address);
         listener.Listen(Backlog);
         var response = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {instance.Text.Length + 1}\r\nConnection: close\r\n\r\n{instance.Text}\n"));

@@ -23,7 +23,7 @@ internal sealed class DemoSession : IAsyncDisposable
     private readonly IDemoOutput _output;
     private readonly Channel<DemoEvent> _events;
     private readonly List<ConditionWaiter> _waiters = []; // Used only by the event loop.
-    private readonly NodeRunner?[] _runners;     // Used only by the driver.
+    private readonly DemoDaemonRunner?[] _runners;     // Used only by the driver.
     private readonly List<Task> _freezes = [];   // Used only by the driver.
     private readonly CancellationTokenSource _shutdown = new();
     private readonly CancellationTokenSource _outputFailed = new();
@@ -38,10 +38,10 @@ internal sealed class DemoSession : IAsyncDisposable
         _environment = new DemoEnvironment(nodes, program, folder, new ChildProcessLauncher(), _events.Writer, time, service, seed);
         _state = new DemoClusterState(nodes, time, service);
         _output = output;
-        _runners = new NodeRunner?[nodes + 1];
+        _runners = new DemoDaemonRunner?[nodes + 1];
         _loop = RunEventLoopAsync();
         _ticks = TickAsync(_shutdown.Token);
-        _serviceRequests = service is null ? Task.CompletedTask : new ServiceClient(service, _events.Writer, time).RunAsync(_shutdown.Token);
+        _serviceRequests = service is null ? Task.CompletedTask : new DemoServiceClient(service, _events.Writer, time).RunAsync(_shutdown.Token);
     }
 
     /// <summary>All node ids in ascending order.</summary>
@@ -60,44 +60,44 @@ internal sealed class DemoSession : IAsyncDisposable
     public IOException? OutputError { get; private set; }
 
     /// <summary>Returns true if the node's daemon is running.</summary>
-    public bool IsRunning(int node) => _runners[node] is { HasExited: false };
+    public bool IsNodeRunning(int node) => _runners[node] is { HasExited: false };
 
     /// <summary>Sets the message rate of all nodes combined, in messages per second. 0 stops sending.</summary>
     public void SetMessageRate(double rate) => _environment.MessageRate = rate;
 
     /// <summary>Starts the daemons of the given nodes.</summary>
-    public async Task StartAsync(IEnumerable<int> nodes)
+    public async Task StartNodesAsync(IEnumerable<int> nodes)
     {
         foreach (var node in nodes)
         {
             if (_runners[node] is { } former) await former.DisposeAsync();
-            _runners[node] = await NodeRunner.StartAsync(node, _environment);
+            _runners[node] = await DemoDaemonRunner.StartAsync(node, _environment);
         }
     }
 
     /// <summary>Kills a node's daemon with SIGKILL.</summary>
-    public async Task KillAsync(int node)
+    public async Task KillNodeAsync(int node)
     {
         _runners[node]?.Kill();
         await LogAsync($"n{node}: killed with SIGKILL");
     }
 
     /// <summary>Simulates a power failure: isolates the node so that its peers get no notice, then kills its daemon, keeper and resources.</summary>
-    public async Task PowerOffAsync(int node, CancellationToken cancellationToken)
+    public async Task PowerOffNodeAsync(int node, CancellationToken cancellationToken)
     {
         await SetFaultsAsync(Faults with { Minority = [node] }, cancellationToken);
-        await KillAsync(node);
+        await KillNodeAsync(node);
         if (_runners[node] is { } runner) await runner.WaitForExitAsync(cancellationToken);
         await KeeperProcesses.KillAllAsync(Folder.GetKeeperDirectory(node), _environment.Time);
     }
 
     /// <summary>Stops a node's daemon gracefully and returns its exit code.</summary>
-    public async Task<int> StopAsync(int node) => await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(StopTimeout);
+    public async Task<int> StopNodeAsync(int node) => await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(StopTimeout);
 
     /// <summary>Asks the cluster to move the service to a node. Node 0 lets the cluster choose the best node.</summary>
     public async Task MoveServiceAsync(int node, CancellationToken cancellationToken)
     {
-        if (Nodes.Where(IsRunning).Select(running => _runners[running]?.Daemon).FirstOrDefault(daemon => daemon is not null) is not { } client) return;
+        if (Nodes.Where(IsNodeRunning).Select(running => _runners[running]?.DaemonClient).FirstOrDefault(daemon => daemon is not null) is not { } client) return;
         try
         {
             await client.Resources.MoveAsync(DemoService.ResourceName, (uint)node, cancellationToken);
@@ -112,24 +112,24 @@ internal sealed class DemoSession : IAsyncDisposable
     public ValueTask ResetStatisticsAsync() => _events.Writer.WriteAsync(new DemoEvent.StatisticsReset());
 
     /// <summary>Kills the node's daemon if it is running, otherwise starts it.</summary>
-    public async Task ToggleAsync(int node)
+    public async Task KillOrStartNodeAsync(int node)
     {
-        if (IsRunning(node)) await KillAsync(node);
-        else await StartAsync([node]);
+        if (IsNodeRunning(node)) await KillNodeAsync(node);
+        else await StartNodesAsync([node]);
     }
 
     /// <summary>Injects the faults on all running nodes and on nodes that start later.</summary>
     public async Task SetFaultsAsync(FaultPlan plan, CancellationToken cancellationToken)
     {
         _environment.Faults = plan;
-        await _events.Writer.WriteAsync(new DemoEvent.Faults(plan), cancellationToken);
+        await _events.Writer.WriteAsync(new DemoEvent.FaultsChanged(plan), cancellationToken);
         await Task.WhenAll(Nodes.Select(node => InjectFaultAsync(node, daemon => daemon.Faults.SetAsync(plan.GetRulesForNode(node, _environment.Nodes), cancellationToken), cancellationToken)));
     }
 
     /// <summary>Pauses a node's ring thread for the given duration. Does not wait for the response, which may arrive only after the node resumes.</summary>
-    public async Task FreezeAsync(int node, TimeSpan duration, CancellationToken cancellationToken)
+    public async Task FreezeNodeAsync(int node, TimeSpan duration, CancellationToken cancellationToken)
     {
-        await _events.Writer.WriteAsync(new DemoEvent.Frozen(node, duration), cancellationToken);
+        await _events.Writer.WriteAsync(new DemoEvent.NodeFrozen(node, duration), cancellationToken);
         if (_freezes.Find(freeze => freeze.IsFaulted) is { } failed) await failed;
         _freezes.RemoveAll(freeze => freeze.IsCompletedSuccessfully || freeze.IsCanceled);
         _freezes.Add(InjectFaultAsync(node, daemon => daemon.Faults.FreezeAsync(duration, cancellationToken), cancellationToken));
@@ -148,7 +148,7 @@ internal sealed class DemoSession : IAsyncDisposable
     public ValueTask EndStepAsync(string title, string? failure, RequestStatistics statistics) => _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, statistics));
 
     /// <summary>Waits until the cluster state satisfies a condition. Returns false on timeout.</summary>
-    public async Task<bool> WaitAsync(Func<DemoClusterState, bool> condition, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<bool> WaitForStateAsync(Func<DemoClusterState, bool> condition, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var waiter = new ConditionWaiter(condition);
         await _events.Writer.WriteAsync(new DemoEvent.WaiterAdded(waiter), cancellationToken);
@@ -168,10 +168,10 @@ internal sealed class DemoSession : IAsyncDisposable
     }
 
     /// <summary>Reads a value from the cluster state on the event loop, between two events.</summary>
-    public async Task<T> ReadAsync<T>(Func<DemoClusterState, T> read, CancellationToken cancellationToken)
+    public async Task<T> ReadStateAsync<T>(Func<DemoClusterState, T> read, CancellationToken cancellationToken)
     {
         T result = default!; // The condition below assigns this before the wait completes.
-        await WaitAsync(
+        await WaitForStateAsync(
             state =>
             {
                 result = read(state);
@@ -192,7 +192,7 @@ internal sealed class DemoSession : IAsyncDisposable
         }
 
         if (_environment.Service is not null) await Task.WhenAll(Nodes.Select(node => KeeperProcesses.KillAllAsync(Folder.GetKeeperDirectory(node), _environment.Time)));
-        await LogAsync(await ReadAsync(DemoText.FormatSummary, CancellationToken.None));
+        await LogAsync(await ReadStateAsync(DemoText.FormatSummary, CancellationToken.None));
         await Task.WhenAll(_freezes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // These calls were cancelled, or their daemon has exited.
         await _shutdown.CancelAsync();
         await _ticks;
@@ -207,14 +207,14 @@ internal sealed class DemoSession : IAsyncDisposable
 
     private async Task<IReadOnlyDictionary<int, int>> StopAllAsync(TimeSpan timeout)
     {
-        var running = Nodes.Where(IsRunning).ToList();
+        var running = Nodes.Where(IsNodeRunning).ToList();
         var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(timeout))); // Not null: every running node has a runner.
         return running.Zip(codes).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
     private async Task InjectFaultAsync(int node, Func<MembershipClient, Task> inject, CancellationToken cancellationToken)
     {
-        if (_runners[node]?.Daemon is not { } daemon) return; // The runner applies the current faults when it connects.
+        if (_runners[node]?.DaemonClient is not { } daemon) return; // The runner applies the current faults when it connects.
         try
         {
             await inject(daemon);

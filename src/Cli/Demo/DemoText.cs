@@ -25,11 +25,11 @@ internal static class DemoText
 
     /// <summary>Formats the summary that is printed when the demo ends.</summary>
     public static string FormatSummary(DemoClusterState state) =>
-        $"{FormatCount(state.OrderVerifier.Confirmed)} messages compared between nodes in {state.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s, " +
+        $"{FormatCount(state.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes in {state.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s, " +
         (state.OrderVerifier.DifferenceCount == 0 ? "no differences in delivery order" : $"DIFFERENT delivery order: {state.OrderVerifier.Differences[0]}");
 
     /// <summary>Formats the line that reports whether the nodes of a partition deliver messages in the same order.</summary>
-    public static string FormatOrder(PartitionOrder partition, DeliveryOrderVerifier verifier)
+    public static string FormatOrder(PartitionOrderStatus partition, DeliveryOrderVerifier verifier)
     {
         if (verifier.DifferenceCount > 0) return $"message order: DIFFERENT ({FormatCount(verifier.DifferenceCount)} differences): {verifier.Differences[0]}";
         var nodes = partition.Nodes.Count == 1 ? $"{FormatNodes(partition.Nodes)} alone" : $"identical on {partition.Nodes.Count} nodes ({FormatNodes(partition.Nodes)})";

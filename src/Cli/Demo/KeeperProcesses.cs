@@ -29,7 +29,7 @@ internal static class KeeperProcesses
     {
         var directoryArgument = Encoding.UTF8.GetBytes($"--dir\0{keeperDirectory}");
         var mark = Encoding.UTF8.GetBytes($"@{keeperDirectory}");
-        return [.. ProcessEntry.All().Where(entry => ProcessMark.HasMarker(entry, mark) || ProcessMark.ProcFileContains(entry.Key.Id, "cmdline", directoryArgument) is true).Select(static entry => entry.Key.Id)];
+        return [.. ProcessEntry.EnumerateAll().Where(entry => ProcessMarker.HasMarker(entry, mark) || ProcessMarker.ProcFileContains(entry.Key.Id, "cmdline", directoryArgument) is true).Select(static entry => entry.Key.Id)];
     }
 
     private static void Kill(int id)

@@ -9,10 +9,10 @@ namespace Membership.Cli.Demo;
 /// <param name="Sender">The node that sent the message.</param>
 /// <param name="Counter">The sender's own message counter.</param>
 /// <param name="Payload">The first 8 bytes of the payload's SHA-256 digest.</param>
-internal readonly record struct Delivered(ulong Seq, uint Index, uint Sender, ulong Counter, ulong Payload) : IComparable<Delivered>
+internal readonly record struct DeliveredMessageKey(ulong Seq, uint Index, uint Sender, ulong Counter, ulong Payload) : IComparable<DeliveredMessageKey>
 {
     /// <summary>Compares two messages by their position in the total order only.</summary>
-    public int CompareTo(Delivered other) => (Seq, Index).CompareTo((other.Seq, other.Index));
+    public int CompareTo(DeliveredMessageKey other) => (Seq, Index).CompareTo((other.Seq, other.Index));
 }
 
 /// <summary>The reference order of the messages in one view. Each entry comes from the first node that delivered the message.</summary>
@@ -23,8 +23,8 @@ internal sealed class ViewDeliveryLog(string view)
     public const int EntriesMax = 200_000;
 
     private readonly List<Entry> _entries = [];
-    private readonly Dictionary<string, (long Count, ulong Hash)> _exits = [];
-    private long _first;
+    private readonly Dictionary<string, (long Count, ulong Hash)> _transitionsByNextView = [];
+    private long _firstRetainedOrdinal;
 
     /// <summary>The id of the view that these messages belong to.</summary>
     public string View { get; } = view;
@@ -33,45 +33,45 @@ internal sealed class ViewDeliveryLog(string view)
     public bool StartsAtViewStart { get; private set; }
 
     /// <summary>The ordinal that the next appended message will get.</summary>
-    public long NextOrdinal => _first + _entries.Count;
+    public long NextOrdinal => _firstRetainedOrdinal + _entries.Count;
 
     /// <summary>The number of messages that at least two nodes have delivered.</summary>
-    public long Confirmed { get; private set; }
+    public long ConfirmedMessageCount { get; private set; }
 
     /// <summary>Appends a message that no node has delivered in this view before.</summary>
-    public void Append(in Delivered message, bool isFirstOfView)
+    public void Append(in DeliveredMessageKey message, bool isFirstOfView)
     {
         if (NextOrdinal == 0) StartsAtViewStart = isFirstOfView;
         _entries.Add(new Entry(message, ChainHash(HashAt(NextOrdinal), message), 1));
         if (_entries.Count < 2 * EntriesMax) return;
         _entries.RemoveRange(0, EntriesMax);
-        _first += EntriesMax;
+        _firstRetainedOrdinal += EntriesMax;
     }
 
     /// <summary>Records that another node delivered this message at <paramref name="ordinal"/>. Returns false if the log has a different message there.</summary>
-    public bool Confirm(long ordinal, in Delivered message)
+    public bool TryConfirmDelivery(long ordinal, in DeliveredMessageKey message)
     {
-        var at = (int)(ordinal - _first);
+        var at = (int)(ordinal - _firstRetainedOrdinal);
         if (_entries[at].Message != message) return false;
         _entries[at] = _entries[at] with { DeliveryCount = _entries[at].DeliveryCount + 1 };
-        if (_entries[at].DeliveryCount == 2) Confirmed++;
+        if (_entries[at].DeliveryCount == 2) ConfirmedMessageCount++;
         return true;
     }
 
     /// <summary>Returns true if the entries from this ordinal onward are still retained.</summary>
-    public bool IsRetained(long ordinal) => ordinal >= _first;
+    public bool IsRetained(long ordinal) => ordinal >= _firstRetainedOrdinal;
 
     /// <summary>Returns the message at an ordinal.</summary>
-    public Delivered MessageAt(long ordinal) => _entries[(int)(ordinal - _first)].Message;
+    public DeliveredMessageKey MessageAt(long ordinal) => _entries[(int)(ordinal - _firstRetainedOrdinal)].Message;
 
     /// <summary>Returns the hash over the first <paramref name="count"/> messages.</summary>
-    public ulong HashAt(long count) => count <= _first ? 0 : _entries[(int)(count - _first - 1)].Hash;
+    public ulong HashAt(long count) => count <= _firstRetainedOrdinal ? 0 : _entries[(int)(count - _firstRetainedOrdinal - 1)].Hash;
 
     /// <summary>Looks up a message by its position in the total order. The message can be before the retained entries, at an ordinal, after the last entry, or missing between two entries.</summary>
-    public (RelativePosition Standing, long Ordinal) Find(in Delivered message)
+    public (RelativePosition Standing, long Ordinal) Find(in DeliveredMessageKey message)
     {
         if (_entries.Count == 0 || message.CompareTo(_entries[^1].Message) > 0) return (RelativePosition.After, NextOrdinal);
-        if (message.CompareTo(_entries[0].Message) < 0) return (RelativePosition.Before, _first);
+        if (message.CompareTo(_entries[0].Message) < 0) return (RelativePosition.Before, _firstRetainedOrdinal);
         var low = 0;
         var high = _entries.Count - 1;
         while (low < high)
@@ -81,17 +81,17 @@ internal sealed class ViewDeliveryLog(string view)
             else high = middle;
         }
 
-        return _entries[low].Message.CompareTo(message) == 0 ? (RelativePosition.Found, _first + low) : (RelativePosition.Missing, 0);
+        return _entries[low].Message.CompareTo(message) == 0 ? (RelativePosition.Found, _firstRetainedOrdinal + low) : (RelativePosition.Missing, 0);
     }
 
     /// <summary>Records that a node moved to the view <paramref name="next"/> after <paramref name="count"/> messages. Returns false if another node made the same transition with a different set of messages.</summary>
     public bool RecordViewChange(string next, long count)
     {
         var exit = (count, HashAt(count));
-        return _exits.TryAdd(next, exit) || _exits[next] == exit;
+        return _transitionsByNextView.TryAdd(next, exit) || _transitionsByNextView[next] == exit;
     }
 
-    private static ulong ChainHash(ulong before, in Delivered message)
+    private static ulong ChainHash(ulong before, in DeliveredMessageKey message)
     {
         Span<byte> bytes = stackalloc byte[40];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, before);
@@ -105,7 +105,7 @@ internal sealed class ViewDeliveryLog(string view)
         return BinaryPrimitives.ReadUInt64BigEndian(hash);
     }
 
-    private readonly record struct Entry(Delivered Message, ulong Hash, int DeliveryCount);
+    private readonly record struct Entry(DeliveredMessageKey Message, ulong Hash, int DeliveryCount);
 }
 
 /// <summary>The position of a message relative to the entries of a view's delivery log.</summary>

@@ -12,11 +12,11 @@ internal static class FenceCommands
     private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
 
     /// <summary>Builds <c>fence list</c>.</summary>
-    public static Command List(CliHost host) =>
+    public static Command CreateListCommand(CliHost host) =>
         new Command("list", "List each node's power state, fence devices and watchdog, and which nodes can reach its fence devices.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await FencingReader.ReadAsync(context, daemon, cancellationToken);
+            var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
             var text = new FencingFormatter(table);
             context.WriteResult(
                 json =>
@@ -31,14 +31,14 @@ internal static class FenceCommands
         });
 
     /// <summary>Builds <c>fence test</c>.</summary>
-    public static Command Test(CliHost host)
+    public static Command CreateTestCommand(CliHost host)
     {
         var (name, wait) = (CreateNodeArgument(), CreateWaitOption("How long to wait for the fence devices to respond.", "1m"));
         return new Command("test", "Query a node's power state through its fence devices, from the daemon's node. Does not change the power state.") { name, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
             await using var daemon = await context.ConnectAsync(context.Socket, cancellationToken, options => options.CallTimeout = timeout + CommandContext.TimeoutMargin);
-            var machine = FencingReader.Find(await FencingReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
+            var machine = FencingStateReader.FindNode(await FencingStateReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
             var response = await (context with { Timeout = timeout }).WithinTimeoutAsync($"querying the fence devices of {machine.Name}", token => daemon.Fencing.TestAsync(machine.Node, token), cancellationToken);
             var powerState = response.Answer switch { PowerAnswer.On => "on", PowerAnswer.Off => "off", _ => null };
             if (powerState is null) throw new CliException(ErrorCatalogue.FenceDevicesUnresponsive, ("node", machine.Name), ("detail", response.Reason.TrimEnd('.')));
@@ -52,13 +52,13 @@ internal static class FenceCommands
                     json.WriteNumber("took_ms", response.TookMs);
                     json.WriteString("silent", response.Silent.Length > 0 ? response.Silent : null);
                 },
-                $"{machine.Name} is {powerState} according to its fence devices (took {Durations.FormatAge(response.TookMs)}): {response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
+                $"{machine.Name} is {powerState} according to its fence devices (took {DurationAndSizeText.FormatAge(response.TookMs)}): {response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
             return ExitCode.Ok;
         });
     }
 
     /// <summary>Builds <c>fence off</c>.</summary>
-    public static Command Off(CliHost host)
+    public static Command CreatePowerOffCommand(CliHost host)
     {
         var (name, wait) = (CreateNodeArgument(), CreateWaitOption("How long to wait for the node to power off (0: do not wait).", "2m"));
         var yes = new Option<string?>("--yes") { Description = "Confirm without a prompt by repeating the node name (for scripts).", HelpName = "NODE" };
@@ -66,8 +66,8 @@ internal static class FenceCommands
         {
             var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await FencingReader.ReadAsync(context, daemon, cancellationToken);
-            var machine = FencingReader.Find(table, parse.GetRequiredValue(name));
+            var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
+            var machine = FencingStateReader.FindNode(table, parse.GetRequiredValue(name));
             var consequences = await DescribeConsequencesAsync(context, daemon, machine, cancellationToken);
             await new PowerOffPrompt(host).ConfirmAsync(machine, parse.GetValue(yes), consequences, cancellationToken);
             return await SetPowerAsync(context, daemon, machine, powerOn: false, timeout, cancellationToken);
@@ -75,24 +75,24 @@ internal static class FenceCommands
     }
 
     /// <summary>Builds <c>fence on</c>.</summary>
-    public static Command On(CliHost host)
+    public static Command CreatePowerOnCommand(CliHost host)
     {
         var (name, wait) = (CreateNodeArgument(), CreateWaitOption("How long to wait for the node to power on (0: do not wait).", "2m"));
         return new Command("on", "Power a node on through its fence devices and wait until it is on, or cancel a pending power-off.") { name, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var machine = FencingReader.Find(await FencingReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
+            var machine = FencingStateReader.FindNode(await FencingStateReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
             return await SetPowerAsync(context, daemon, machine, powerOn: true, timeout, cancellationToken);
         });
     }
 
     /// <summary>Builds <c>fence history</c>.</summary>
-    public static Command History(CliHost host) =>
+    public static Command CreateHistoryCommand(CliHost host) =>
         new Command("history", "Show past fencing operations with target, executor, reason and outcome, newest first.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var events = await FencingReader.CallAsync(context, daemon, "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
+            var events = await FencingStateReader.CallAsync(context, daemon, "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
             context.WriteResult(
                 json => json.WriteObjects("events", events, operation =>
                 {
@@ -117,14 +117,14 @@ internal static class FenceCommands
         var changed = await context.WithinTimeoutAsync(
             powerOn ? "powering the node on" : "powering the node off", token => powerOn ? daemon.Fencing.SwitchOnAsync(machine.Node, token) : daemon.Fencing.SwitchOffAsync(machine.Node, token), cancellationToken);
         var after = await new PowerStateWaiter(context, daemon, timeout).WaitAsync(changed, machine.Node, powerOn, cancellationToken);
-        context.WriteResult(json => new FencingFormatter(changed).WriteFields(json, after), FencingFormatter.Describe(after));
+        context.WriteResult(json => new FencingFormatter(changed).WriteFields(json, after), FencingFormatter.DescribePowerState(after));
         return ExitCode.Ok;
     }
 
     // Describes the effects on resources and quorum, which the operator sees before confirming the power-off.
     private static async Task<IReadOnlyList<string>> DescribeConsequencesAsync(CommandContext context, MembershipClient daemon, Machine machine, CancellationToken cancellationToken)
     {
-        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
+        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
         var quorum = await context.WithinTimeoutAsync("reading quorum", daemon.GetQuorumAsync, cancellationToken);
         var resourcesOnNode = resources.Resources.Where(resource => resource.Owner == machine.Node).Select(static resource => resource.Name).ToList();
         var votes = quorum.Members.FirstOrDefault(member => member.Node == machine.Node && member.Present)?.Votes ?? 0;
@@ -137,12 +137,12 @@ internal static class FenceCommands
     private static Screen DrawHistory(IReadOnlyList<SwitchedOff> events, CliHost host)
     {
         var screen = new Screen(host.Terminal);
-        if (events.Count == 0) screen.AddLine(new Span(" this node has no record of any fencing operation"));
+        if (events.Count == 0) screen.AddLine(new StyledSpan(" this node has no record of any fencing operation"));
         foreach (var operation in events)
         {
             var time = TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs), host.Time.LocalTimeZone).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
             var description = operation.By.Length > 0 ? $"{operation.Machine} by {operation.By}: {operation.Why.TrimEnd('.')}" : $"{operation.Machine}, while this node was not a member";
-            screen.AddLine(new Span($" {time}  ", TextStyle.Dim), new Span($"{description}. {(operation.Outcome.Length > 0 ? $"Outcome: {operation.Outcome.TrimEnd('.')}." : "In progress.")}"));
+            screen.AddLine(new StyledSpan($" {time}  ", TextStyle.Dim), new StyledSpan($"{description}. {(operation.Outcome.Length > 0 ? $"Outcome: {operation.Outcome.TrimEnd('.')}." : "In progress.")}"));
         }
         return screen;
     }

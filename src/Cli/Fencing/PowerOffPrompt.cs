@@ -16,7 +16,7 @@ internal sealed class PowerOffPrompt(CliHost host)
     /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
     public async Task ConfirmAsync(Machine machine, string? typedName, IEnumerable<string> consequences, CancellationToken cancellationToken)
     {
-        if (typedName is null && host.InputIsRedirected) throw NotConfirmed(machine, "confirmation is required, but standard input is not a terminal");
+        if (typedName is null && host.InputIsRedirected) throw CreateNotConfirmedError(machine, "confirmation is required, but standard input is not a terminal");
         if (typedName is null)
         {
             foreach (var consequence in consequences) await host.Error.WriteLineAsync(Escape.ForTerminal($"{consequence}."));
@@ -24,10 +24,10 @@ internal sealed class PowerOffPrompt(CliHost host)
             typedName = await ReadLineAsync(cancellationToken);
         }
 
-        if (typedName != machine.Name) throw NotConfirmed(machine, typedName.Length == 0 ? "no name was entered" : $"{typedName} does not match the node name");
+        if (typedName != machine.Name) throw CreateNotConfirmedError(machine, typedName.Length == 0 ? "no name was entered" : $"{typedName} does not match the node name");
     }
 
-    private static CliException NotConfirmed(Machine machine, string problem) => new(ErrorCatalogue.NotConfirmed, ("node", machine.Name), ("problem", problem));
+    private static CliException CreateNotConfirmedError(Machine machine, string problem) => new(ErrorCatalogue.PowerOffNotConfirmed, ("node", machine.Name), ("problem", problem));
 
     private async Task<string> ReadLineAsync(CancellationToken cancellationToken)
     {

@@ -35,7 +35,7 @@ internal sealed class PowerStateWaiter(CommandContext context, MembershipClient 
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CliException(ErrorCatalogue.PowerWaitTimedOut, ("node", machine.Name), ("goal", powerOn ? "on" : "off"), ("limit", Durations.Format(timeout)), ("detail", DescribeState(machine)));
+            throw new CliException(ErrorCatalogue.PowerWaitTimedOut, ("node", machine.Name), ("goal", powerOn ? "on" : "off"), ("limit", DurationAndSizeText.FormatDuration(timeout)), ("detail", DescribeState(machine)));
         }
     }
 
@@ -49,12 +49,12 @@ internal sealed class PowerStateWaiter(CommandContext context, MembershipClient 
         throw new CliException(ErrorCatalogue.PowerStateNotReached, ("node", machine.Name), ("goal", "off"), ("detail", DescribeState(machine)));
     }
 
-    private static string DescribeState(Machine machine) => FencingFormatter.Describe(machine) + (machine.Outcome.Length > 0 ? $"; last attempt: {machine.Outcome.TrimEnd('.')}" : "");
+    private static string DescribeState(Machine machine) => FencingFormatter.DescribePowerState(machine) + (machine.Outcome.Length > 0 ? $"; last attempt: {machine.Outcome.TrimEnd('.')}" : "");
 
     private void PrintProgress(Machine machine)
     {
         var progress = DescribeState(machine);
-        if (context.Host.Terminal.IsLive && !context.Json && progress != _lastProgress) context.Host.Out.WriteLine(Escape.ForTerminal(progress));
+        if (context.Host.Terminal.SupportsRedraw && !context.Json && progress != _lastProgress) context.Host.Out.WriteLine(Escape.ForTerminal(progress));
         _lastProgress = progress;
     }
 }

@@ -28,8 +28,8 @@ internal static class GroupCommands
             {
                 var table = withMembers ? new Table("GROUP", "COUNT", "MEMBERS") : new Table("GROUP", "COUNT");
                 foreach (var group in groups)
-                    table.AddRow([new Span(group.Name), new Span(group.MemberCount.ToString(CultureInfo.InvariantCulture)),
-                        .. withMembers ? [new Span(string.Join(' ', group.Members.Select(member => GroupEventWriter.FormatMember(member, names))))] : Array.Empty<Span>()]);
+                    table.AddRow([new StyledSpan(group.Name), new StyledSpan(group.MemberCount.ToString(CultureInfo.InvariantCulture)),
+                        .. withMembers ? [new StyledSpan(string.Join(' ', group.Members.Select(member => GroupEventWriter.FormatMember(member, names))))] : Array.Empty<StyledSpan>()]);
                 return table.ToScreen(host.Terminal);
             });
             return ExitCode.Ok;
@@ -45,7 +45,7 @@ internal static class GroupCommands
             var name = ParseGroupName(parse, group);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var response = await context.WithinTimeoutAsync("reading the group", token => daemon.CallAsync(
-                "Reading the group", call => daemon.GroupCalls.GetGroupAsync(new GetGroupRequest { Group = name }, call), token), cancellationToken);
+                "Reading the group", call => daemon.RawGroupService.GetGroupAsync(new GetGroupRequest { Group = name }, call), token), cancellationToken);
             var members = response.Group?.Members ?? [];
             var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
             context.WriteResult(
@@ -60,9 +60,9 @@ internal static class GroupCommands
                     var table = new Table("NODE", "PID", "SESSION");
                     foreach (var member in members)
                         table.AddRow(
-                            new Span(names.GetValueOrDefault(member.Node, $"#{member.Node}")),
-                            new Span(member.Pid > 0 ? member.Pid.ToString(CultureInfo.InvariantCulture) : "remote"),
-                            new Span(member.Session.ToString(CultureInfo.InvariantCulture)));
+                            new StyledSpan(names.GetValueOrDefault(member.Node, $"#{member.Node}")),
+                            new StyledSpan(member.Pid > 0 ? member.Pid.ToString(CultureInfo.InvariantCulture) : "remote"),
+                            new StyledSpan(member.Session.ToString(CultureInfo.InvariantCulture)));
                     return table.ToScreen(host.Terminal);
                 });
             return ExitCode.Ok;
@@ -85,7 +85,7 @@ internal static class GroupCommands
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
             var request = new WatchGroupRequest { Group = name, AfterPosition = parse.GetValue(after), Boot = parse.GetValue(boot) ?? "", Payloads = parse.GetValue(payload) };
-            return await new GroupTail(context, daemon, limit).RunAsync(request, names, cancellationToken);
+            return await new GroupEventWatcher(context, daemon, limit).RunAsync(request, names, cancellationToken);
         });
     }
 
@@ -121,7 +121,7 @@ internal static class GroupCommands
             catch (MembershipException refused) when (refused is { ErrorCode: { } errorCode, InnerException: null })
             {
                 var detail = refused.Detail.TrimEnd('.');
-                throw new CliException(ErrorCatalogue.GroupRefused, refused, ("group", group), ("detail", errorCode.Length > 0 ? $"{detail} ({errorCode})" : detail));
+                throw new CliException(ErrorCatalogue.GroupJoinRefused, refused, ("group", group), ("detail", errorCode.Length > 0 ? $"{detail} ({errorCode})" : detail));
             }
         }, cancellationToken);
 

@@ -10,7 +10,7 @@ namespace Membership.Cli.Groups;
 /// <param name="json">Whether to write JSON instead of text.</param>
 /// <param name="group">The name of the watched group.</param>
 /// <param name="names">Node names by id, used in text output.</param>
-internal sealed class GroupEventWriter(LineBuffer lines, bool json, string group, IReadOnlyDictionary<uint, string> names) : EventLineWriter(lines, json)
+internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string group, IReadOnlyDictionary<uint, string> names) : EventLineWriter(lines, json)
 {
     private string _ringId = "";
 
@@ -24,7 +24,7 @@ internal sealed class GroupEventWriter(LineBuffer lines, bool json, string group
             Lines.AddTextLine($"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: members {FormatMembers(membership.Members)}{joined}{left}");
             return;
         }
-        var line = Lines.BeginEvent("membership");
+        var line = Lines.BeginJsonEvent("membership");
         line.WriteString("group", group);
         line.WriteNumber("view", membership.View?.Number ?? 0);
         line.WriteObjects("members", membership.Members, member => WriteMemberProperties(line, member));
@@ -32,7 +32,7 @@ internal sealed class GroupEventWriter(LineBuffer lines, bool json, string group
         line.WriteObjects("left", membership.Left, member => WriteMemberProperties(line, member));
         line.WriteString("reason", EnumNames.Format(membership.Reason));
         line.WriteNumber("t_ns", tNs);
-        Lines.EndEvent();
+        Lines.EndJsonEvent();
     }
 
     /// <summary>Writes the line for a message. <paramref name="sha256"/> is empty if the message includes its payload.</summary>
@@ -40,16 +40,16 @@ internal sealed class GroupEventWriter(LineBuffer lines, bool json, string group
     {
         if (message.RingId.Length > 0)
             _ringId = message.RingId;
-        Span<byte> sha = stackalloc byte[ShaBytes];
+        Span<byte> sha = stackalloc byte[DigestPrefixBytes];
         GetDigestPrefix(sha256, message.Payload, sha);
-        var size = sha256.Length >= ShaBytes ? message.Size : (uint)message.Payload.Length;
+        var size = sha256.Length >= DigestPrefixBytes ? message.Size : (uint)message.Payload.Length;
         var sender = message.Sender ?? new GroupMember();
         if (!IsJson)
         {
             Lines.AddTextLine($"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
-        var line = Lines.BeginEvent("message");
+        var line = Lines.BeginJsonEvent("message");
         line.WriteString("group", group);
         line.WriteNumber("view", message.ViewNumber);
         line.WriteNumber("seq", message.Seq);
@@ -64,7 +64,7 @@ internal sealed class GroupEventWriter(LineBuffer lines, bool json, string group
         line.WriteString("ring_id", _ringId);
         line.WriteNumber("index", message.Index);
         WritePayload(line, message.Payload);
-        Lines.EndEvent();
+        Lines.EndJsonEvent();
     }
 
     /// <summary>Formats a member as node and process id, or as node and session for a remote client.</summary>

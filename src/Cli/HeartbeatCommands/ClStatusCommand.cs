@@ -47,7 +47,7 @@ internal static class ClStatusCommand
         if (arguments is [] or ["-h"] or ["--help"])
         {
             await output.WriteAsync(Usage);
-            return ClStatusExitCode.Yes;
+            return ClStatusExitCode.Success;
         }
         if (Array.Find(SubCommands, each => each.Name == arguments[0]) is not { } command)
             return ReportUsageError($"{Escape.ForTerminal(arguments[0])}: invalid sub-command.");
@@ -63,18 +63,18 @@ internal static class ClStatusCommand
         catch (CliException failure) when (command.Name == "hbstatus" && failure.Entry.ExitCode == ExitCode.Unreachable)
         {
             await output.WriteLineAsync("Heartbeat is stopped on this machine.");
-            return ClStatusExitCode.No;
+            return ClStatusExitCode.FalseOrUnreachable;
         }
         catch (CliException failure) when (command.Name == "hbstatus" && failure.Entry == ErrorCatalogue.PermissionDenied)
         {
             await output.WriteLineAsync("Heartbeat is apparently running on this machine, but refuses my connection");
-            return ClStatusExitCode.Yes;
+            return ClStatusExitCode.Success;
         }
         catch (CliException failure)
         {
             await error.WriteLineAsync("cl_status: ERROR: Cannot signon with heartbeat");
             ErrorWriter.Write(error, failure, json: false);
-            return failure.Entry == ErrorCatalogue.TimedOut ? ClStatusExitCode.TimedOut : ClStatusExitCode.No;
+            return failure.Entry == ErrorCatalogue.TimedOut ? ClStatusExitCode.TimedOut : ClStatusExitCode.FalseOrUnreachable;
         }
 
         int ReportUsageError(string message)
@@ -88,7 +88,7 @@ internal static class ClStatusCommand
         await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
-            return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrEmptyAsync(daemon, token));
+            return (await daemon.GetStatusAsync(token), await ResourceTableReader.ReadOrEmptyAsync(daemon, token));
         }, cancellationToken);
 
     /// <summary>The definition of a <c>cl_status</c> sub-command.</summary>

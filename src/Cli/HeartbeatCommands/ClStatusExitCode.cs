@@ -4,10 +4,10 @@ namespace Membership.Cli.HeartbeatCommands;
 internal static class ClStatusExitCode
 {
     /// <summary>The query succeeded: for example, the node is active, the link is up or the parameter has a value.</summary>
-    public const int Yes = 0;
+    public const int Success = 0;
 
     /// <summary>The queried condition is false, or the daemon is unreachable.</summary>
-    public const int No = 1;
+    public const int FalseOrUnreachable = 1;
 
     /// <summary>The command line is invalid or names an unknown node.</summary>
     public const int BadParameter = 11;

@@ -5,9 +5,9 @@ namespace Membership.Cli.HeartbeatCommands;
 /// <summary>Prints the output of each <c>cl_status</c> sub-command from the daemon's status. Scripts parse the default output; -m selects human-readable output.</summary>
 internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable resources, ClStatusOptions options, TextWriter output, TextWriter error)
 {
-    private bool IsHumanReadable => options.Letters.Contains('m');
+    private bool IsHumanReadable => options.OptionLetters.Contains('m');
 
-    private bool IsVerbose => options.Letters.Contains('v');
+    private bool IsVerbose => options.OptionLetters.Contains('v');
 
     public int PrintDaemonStatus()
     {
@@ -22,22 +22,22 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
     {
         if (IsHumanReadable)
             output.WriteLine("The nodes are as follow:");
-        if (options.Letters.Contains('p') && !options.Letters.Contains('n'))
-            return ClStatusExitCode.Yes;   // There are no ping nodes.
+        if (options.OptionLetters.Contains('p') && !options.OptionLetters.Contains('n'))
+            return ClStatusExitCode.Success;   // There are no ping nodes.
         foreach (var node in status.Nodes)
         {
             output.WriteLine(IsVerbose ? $"\n{node.Name}\t{FormatState(node.State)}\t(nodetype: normal)" : node.Name);
             if (IsVerbose)
                 PrintLinks(node.Name);
         }
-        return ClStatusExitCode.Yes;
+        return ClStatusExitCode.Success;
     }
 
     public int PrintNodeStatus(string name) => WithNode(name, node =>
     {
         var value = FormatState(node.State);
         Print(value, $"The cluster node {name} is {value}");
-        return node.State == NodeState.Member ? ClStatusExitCode.Yes : ClStatusExitCode.No;
+        return node.State == NodeState.Member ? ClStatusExitCode.Success : ClStatusExitCode.FalseOrUnreachable;
     });
 
     public int PrintNodeType(string name) => WithNode(name, _ => Print("normal", $"The node {name}'s type: normal"));
@@ -50,19 +50,19 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
     {
         if (IsHumanReadable)
             output.WriteLine("\tthis node has the following heartbeat links:");
-        foreach (var (link, isUp) in Links(node))
+        foreach (var (link, isUp) in GetLinkStates(node))
             output.WriteLine(IsVerbose ? $"\t{link}\t{FormatState(isUp)}" : $"\t{link}");
-        return ClStatusExitCode.Yes;
+        return ClStatusExitCode.Success;
     });
 
     public int PrintLinkStatus(string name, string link) => WithNode(name, node =>
     {
-        foreach (var (known, isUp) in Links(node))
+        foreach (var (known, isUp) in GetLinkStates(node))
         {
             if (known != link)
                 continue;
             Print(FormatState(isUp), $"The node {name}'s heartbeat link {link} is {FormatState(isUp)}");
-            return isUp ? ClStatusExitCode.Yes : ClStatusExitCode.No;
+            return isUp ? ClStatusExitCode.Success : ClStatusExitCode.FalseOrUnreachable;
         }
         return ReportError("Cannot get heartbeat link status", $"{name} has no link {Escape.ForTerminal(link)}; see cl_status listhblinks {name}", ClStatusExitCode.Unknown);
     });
@@ -71,7 +71,7 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
     public int PrintClientStatus()
     {
         output.WriteLine("offline");
-        return ClStatusExitCode.No;
+        return ClStatusExitCode.FalseOrUnreachable;
     }
 
     public int PrintResourceStatus()
@@ -94,7 +94,7 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
             _ => null,
         };
         return value is null
-            ? ReportError($"Cannot get parameter {Escape.ForTerminal(name)}'s value", "the parameter is not supported; use mbr config show to see the cluster's settings", ClStatusExitCode.No)
+            ? ReportError($"Cannot get parameter {Escape.ForTerminal(name)}'s value", "the parameter is not supported; use mbr config show to see the cluster's settings", ClStatusExitCode.FalseOrUnreachable)
             : Print(value, $"Heartbeat parameter {name}'s value: {value}");
     }
 
@@ -108,7 +108,7 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
     private static string FormatState(bool isUp) => isUp ? "up" : "dead";
 
     // A daemon has no links to itself. For the local node, report its links to the peers: a link is up if it reaches at least one peer.
-    private IEnumerable<(string Name, bool IsUp)> Links(NodeStatus node) =>
+    private IEnumerable<(string Name, bool IsUp)> GetLinkStates(NodeStatus node) =>
         (node.Node == status.Node ? status.Nodes.SelectMany(static other => other.Links) : node.Links)
             .GroupBy(static link => link.Name).Select(static same => (same.Key, same.Any(static link => link.State == LinkState.Up)));
 
@@ -123,7 +123,7 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
     private int Print(string value, string? humanReadable = null)
     {
         output.WriteLine(IsHumanReadable ? humanReadable ?? value : value);
-        return ClStatusExitCode.Yes;
+        return ClStatusExitCode.Success;
     }
 
     private int ReportError(string what, string reason, int exitCode)

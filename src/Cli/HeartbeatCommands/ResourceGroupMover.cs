@@ -13,45 +13,45 @@ internal sealed class ResourceGroupMover
     private readonly List<(string Name, string Why)> _unmoved = [];
 
     private ResourceGroupMover(CommandContext context, MembershipClient daemon, uint self, IReadOnlyList<ResourceGroup> groups) =>
-        (_context, _daemon, Self, _groups) = (context, daemon, self, groups);
+        (_context, _daemon, LocalNodeId, _groups) = (context, daemon, self, groups);
 
     /// <summary>The id of the connected daemon's node.</summary>
-    public uint Self { get; }
+    public uint LocalNodeId { get; }
 
     /// <summary>Reads the current resource placement and creates a mover. Throws without quorum, because resources cannot be moved then.</summary>
     public static async Task<ResourceGroupMover> CreateAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         var status = await context.ReadStatusAsync(daemon, cancellationToken);
-        var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
+        var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
         return table.Quorate
             ? new ResourceGroupMover(context, daemon, status.Node, ResourceGroup.FromTable(table))
-            : throw new CliException(ErrorCatalogue.WrongState, ("detail", "this partition has no quorum, so resources cannot be moved"));
+            : throw new CliException(ErrorCatalogue.InvalidDaemonState, ("detail", "this partition has no quorum, so resources cannot be moved"));
     }
 
     /// <summary>Returns the groups in a heartbeat category: all, local (this node is the first preference) or foreign (all others).</summary>
-    public IEnumerable<ResourceGroup> GetGroups(string kind) => _groups.Where(group => kind == "all" || group.IsFirstPreference(Self) == (kind == "local"));
+    public IEnumerable<ResourceGroup> GetGroups(string kind) => _groups.Where(group => kind == "all" || group.IsFirstPreference(LocalNodeId) == (kind == "local"));
 
     /// <summary>Moves a group to its most preferred other node. Ties go to the node with the fewest groups.</summary>
-    public async Task MoveAwayAsync(ResourceGroup group, CancellationToken cancellationToken)
+    public async Task MoveToOtherNodeAsync(ResourceGroup group, CancellationToken cancellationToken)
     {
-        var others = (await GetCandidateNodesAsync(group, cancellationToken)).Where(node => node.Node != Self)
+        var others = (await GetCandidateNodesAsync(group, cancellationToken)).Where(node => node.Node != LocalNodeId)
             .OrderBy(node => group.Root.Prefer.TakeWhile(preferred => preferred != node.Node).Count())
             .ThenBy(node => _groups.Count(other => other.Root.Wanted == node.Node));
         await MoveToFirstEligibleAsync(group, [.. others], cancellationToken);
     }
 
     /// <summary>Moves a group to this node.</summary>
-    public async Task MoveHereAsync(ResourceGroup group, CancellationToken cancellationToken) =>
-        await MoveToFirstEligibleAsync(group, [.. (await GetCandidateNodesAsync(group, cancellationToken)).Where(node => node.Node == Self)], cancellationToken);
+    public async Task MoveToLocalNodeAsync(ResourceGroup group, CancellationToken cancellationToken) =>
+        await MoveToFirstEligibleAsync(group, [.. (await GetCandidateNodesAsync(group, cancellationToken)).Where(node => node.Node == LocalNodeId)], cancellationToken);
 
     /// <summary>Clears an operator's manual move of a group, so that only the configuration determines its placement.</summary>
-    public Task<ResourceStatus> ClearMoveAsync(ResourceGroup group, CancellationToken cancellationToken) => MoveAsync(group, 0, cancellationToken);
+    public Task<ResourceStatus> ClearManualMoveAsync(ResourceGroup group, CancellationToken cancellationToken) => MoveAsync(group, 0, cancellationToken);
 
     /// <summary>Throws an error that lists the groups that could not be moved, if there are any.</summary>
     public void ThrowIfAnyNotMoved()
     {
         if (_unmoved.Count > 0)
-            throw new CliException(ErrorCatalogue.GroupsNotMoved, ("detail", string.Join("; ", _unmoved.Select(static group => $"{group.Name} ({group.Why})"))), ("resource", _unmoved[0].Name));
+            throw new CliException(ErrorCatalogue.ResourceGroupsNotMoved, ("detail", string.Join("; ", _unmoved.Select(static group => $"{group.Name} ({group.Why})"))), ("resource", _unmoved[0].Name));
     }
 
     private async Task<IEnumerable<NodeChoice>> GetCandidateNodesAsync(ResourceGroup group, CancellationToken cancellationToken) =>
@@ -71,7 +71,7 @@ internal sealed class ResourceGroupMover
     // If clearing earlier moves already returns the group to its preferred node, do not record a new move, which would pin the group there.
     private async Task MoveToAsync(ResourceGroup group, uint node, CancellationToken cancellationToken)
     {
-        if (group.IsFirstPreference(node) && (await ClearMoveAsync(group, cancellationToken)).Wanted == node)
+        if (group.IsFirstPreference(node) && (await ClearManualMoveAsync(group, cancellationToken)).Wanted == node)
             return;
         var moved = await MoveAsync(group, node, cancellationToken);
         if (moved.Wanted != node)

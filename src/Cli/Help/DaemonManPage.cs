@@ -29,16 +29,16 @@ internal static class DaemonManPage
     public static string Render()
     {
         var page = ManPages.StartPage("membershipd", "daemon of a Membership cluster", section: 8);
-        page.Section("SYNOPSIS")
-            .Synopsis("membershipd", ["--config FILE", "--node NAME", "[OPTIONS]"])
-            .Synopsis("membershipd", ["--check-config [FILE]", "[--node NAME]", "[--effective]", "[--json]"]);
-        page.Section("DESCRIPTION")
-            .Text("One membershipd runs on every node of a cluster. The daemons agree on membership, quorum and a total order of messages. " +
+        page.AddSection("SYNOPSIS")
+            .AddSynopsis("membershipd", ["--config FILE", "--node NAME", "[OPTIONS]"])
+            .AddSynopsis("membershipd", ["--check-config [FILE]", "[--node NAME]", "[--effective]", "[--json]"]);
+        page.AddSection("DESCRIPTION")
+            .AddText("One membershipd runs on every node of a cluster. The daemons agree on membership, quorum and a total order of messages. " +
                 "Clients and mbr(1) connect through its Unix socket. On SIGTERM or SIGINT the daemon leaves the cluster cleanly. After SIGINT, or when systemd stops the unit without restarting it, other nodes take over its resources. Otherwise the resources keep running until the next daemon adopts them. SIGHUP reloads the key file.")
-            .Paragraph("The daemon reports readiness to the service manager (sd_notify) and in its log.");
-        page.Section("OPTIONS");
+            .AddParagraph("The daemon reports readiness to the service manager (sd_notify) and in its log.");
+        page.AddSection("OPTIONS");
         foreach (var (name, value, description) in Options)
-            page.Term(name, value, description);
+            page.AddTerm(name, value, description);
         ManPages.AddTerms(page, "EXIT STATUS",
         [
             ("0", "Clean shutdown."), ("64", "Invalid command line."), ("65", "The state directory is corrupt or belongs to another node or process."),

@@ -13,7 +13,7 @@ internal sealed partial record DocumentationEntry(IReadOnlyList<string> Names, s
     private const int ColumnCount = 4;
 
     /// <summary>The daemon's log events, identified by number.</summary>
-    public static IReadOnlyList<DocumentationEntry> Events { get; } = ReadEmbeddedPage("logs.md");
+    public static IReadOnlyList<DocumentationEntry> LogEvents { get; } = ReadEmbeddedPage("logs.md");
 
     /// <summary>The cluster problems, identified by kind.</summary>
     public static IReadOnlyList<DocumentationEntry> Problems { get; } = ReadEmbeddedPage("problems.md");

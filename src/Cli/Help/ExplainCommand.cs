@@ -27,7 +27,7 @@ internal static class ExplainCommand
     {
         var key = query.Trim('[', ']');
         var error = ErrorCatalogue.All.FirstOrDefault(entry => entry.Code.Equals(key, StringComparison.OrdinalIgnoreCase) || entry.Code == $"MB{key}");
-        var logEvent = Find(DocumentationEntry.Events, key);
+        var logEvent = Find(DocumentationEntry.LogEvents, key);
         if (isJson && logEvent is not null && error is not null)
             host.Out.WriteLine(JsonText.FormatObject(json => WriteErrorAndEvent(json, error, key, logEvent)));
         else if (logEvent is not null)
@@ -37,7 +37,7 @@ internal static class ExplainCommand
         else if (error is not null)
             host.Out.WriteLine(isJson ? JsonText.FormatObject(json => WriteError(json, error)) : $"{error.Code} {error.Message}\n  exit code: {error.ExitCode} ({ExitCode.Describe(error.ExitCode)})\n  cause: {error.Cause}\n  fix: {error.Fix}");
         else
-            throw new CliException(ErrorCatalogue.NoSuchCode, ("code", query));
+            throw new CliException(ErrorCatalogue.UnknownErrorCode, ("code", query));
 
         void PrintEntry(string kind, string name, DocumentationEntry row, string suffix) => host.Out.WriteLine(isJson
             ? JsonText.FormatObject(json =>
@@ -61,7 +61,7 @@ internal static class ExplainCommand
         }
         var table = new Table("CODE", "EXIT", "SENTENCE");
         foreach (var entry in ErrorCatalogue.All)
-            table.AddRow(new Span(entry.Code), new Span(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)), new Span(entry.Message));
+            table.AddRow(new StyledSpan(entry.Code), new StyledSpan(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)), new StyledSpan(entry.Message));
         table.ToScreen(host.Terminal with { Width = Terminal.UnlimitedWidth }).WriteTo(host.Out); // Never drop the message column.
     }
 

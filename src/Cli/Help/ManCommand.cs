@@ -28,7 +28,7 @@ internal static class ManCommand
     private static string Find(IReadOnlyList<(string File, string Text)> pages, string pageName)
     {
         var found = pages.FirstOrDefault(page => page.File == pageName || Path.GetFileNameWithoutExtension(page.File) == pageName);
-        return found.Text ?? throw new CliException(ErrorCatalogue.NoSuchPage, ("page", pageName));
+        return found.Text ?? throw new CliException(ErrorCatalogue.NoSuchManPage, ("page", pageName));
     }
 
     // The pages are generated files, so it is safe to overwrite those of an older version.
@@ -42,7 +42,7 @@ internal static class ManCommand
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new CliException(ErrorCatalogue.CannotWrite, error, ("file", folder), ("detail", error.Message));
+            throw new CliException(ErrorCatalogue.CannotWriteFile, error, ("file", folder), ("detail", error.Message));
         }
         host.Out.WriteLine(Escape.ForTerminal($"wrote {pages.Count} pages to {folder}"));
     }

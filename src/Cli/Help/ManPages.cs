@@ -13,9 +13,9 @@ internal static class ManPages
     private static readonly (string Name, string Meaning)[] Environment =
     [
         ("MBR_SOCKET", "The daemon's Unix socket, or https://HOST:PORT of a remote daemon. Overridden by --socket."),
-        (TlsFiles.AuthoritiesVariable, $"PEM file of the CA certificates used to verify a remote daemon. Overridden by {TlsOptions.AuthoritiesName}."),
-        (TlsFiles.CertificateVariable, $"PEM file of your client certificate for a remote daemon. Overridden by {TlsOptions.CertificateName}."),
-        (TlsFiles.KeyVariable, $"PEM file of the client certificate's private key. Overridden by {TlsOptions.KeyName}."),
+        (TlsFiles.AuthoritiesVariable, $"PEM file of the CA certificates used to verify a remote daemon. Overridden by {TlsOptions.CaOptionName}."),
+        (TlsFiles.CertificateVariable, $"PEM file of your client certificate for a remote daemon. Overridden by {TlsOptions.CertificateOptionName}."),
+        (TlsFiles.KeyVariable, $"PEM file of the client certificate's private key. Overridden by {TlsOptions.KeyOptionName}."),
         ("MBR_DAEMON", "Path of the membershipd executable for config check and config show, if it is not in the same directory as mbr."),
         ("MBR_DAEMON_UID", "An additional user ID that the daemon is trusted to run as. Root and your own user are always trusted."),
         ("MBR_DEBUG", "If set, print the underlying exception after an error."),
@@ -40,18 +40,18 @@ internal static class ManPages
     private static string RenderRootPage(CommandDescriptor root)
     {
         var page = StartPage("mbr", root.Description);
-        page.Section("SYNOPSIS").Synopsis("mbr", ["[COMMAND]", "[OPTIONS]"]);
-        page.Section("DESCRIPTION")
-            .Text("mbr queries the local daemon, membershipd(8), and prints the response as text, or as JSON with --json. " +
+        page.AddSection("SYNOPSIS").AddSynopsis("mbr", ["[COMMAND]", "[OPTIONS]"]);
+        page.AddSection("DESCRIPTION")
+            .AddText("mbr queries the local daemon, membershipd(8), and prints the response as text, or as JSON with --json. " +
                 "Without a command it runs mbr status. Options must follow the command.");
-        page.Section("COMMANDS");
+        page.AddSection("COMMANDS");
         foreach (var command in root.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }))
-            page.Term($"mbr {command.Path}", FormatArguments(command), command.Description);
-        page.Section("DAEMON CONNECTION OPTIONS");
+            page.AddTerm($"mbr {command.Path}", FormatArguments(command), command.Description);
+        page.AddSection("DAEMON CONNECTION OPTIONS");
         foreach (var option in root.Options.Where(static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
             AddOption(page, option);
         AddExitCodes(page);
-        page.Section("ERRORS").Text("Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
+        page.AddSection("ERRORS").AddText("Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
             "With --json, an error is one object with the same fields.");
         AddTerms(page, "ENVIRONMENT", Environment);
         AddTerms(page, "FILES", Files);
@@ -61,17 +61,17 @@ internal static class ManPages
     private static string RenderCommandPage(CommandDescriptor topLevelCommand)
     {
         var page = StartPage($"mbr-{topLevelCommand.Name}", topLevelCommand.Description);
-        page.Section("SYNOPSIS");
+        page.AddSection("SYNOPSIS");
         var subcommands = topLevelCommand.SelfAndDescendants().Where(static command => command.HasAction).ToList();
         foreach (var subcommand in subcommands)
-            page.Synopsis($"mbr {subcommand.Path}", subcommand.Options.Select(FormatUsage).Append(FormatArguments(subcommand)).Where(static part => part.Length > 0));
-        page.Section("DESCRIPTION").Text(topLevelCommand.Description);
+            page.AddSynopsis($"mbr {subcommand.Path}", subcommand.Options.Select(FormatUsage).Append(FormatArguments(subcommand)).Where(static part => part.Length > 0));
+        page.AddSection("DESCRIPTION").AddText(topLevelCommand.Description);
         foreach (var subcommand in subcommands)
         {
             if (subcommand != topLevelCommand)
-                page.Subsection($"mbr {subcommand.Path}").Text(subcommand.Description);
+                page.AddSubsection($"mbr {subcommand.Path}").AddText(subcommand.Description);
             foreach (var argument in subcommand.Arguments)
-                page.Term(argument.Name, "", DescribeWithChoices(argument));
+                page.AddTerm(argument.Name, "", DescribeWithChoices(argument));
             foreach (var option in subcommand.Options)
                 AddOption(page, option);
         }
@@ -81,24 +81,24 @@ internal static class ManPages
 
     /// <summary>Starts a manual page with its title and NAME section.</summary>
     public static RoffBuilder StartPage(string name, string description, int section = 1) =>
-        new RoffBuilder(name, section, VersionCommand.Current, ManualName).Section("NAME").Text($"{name} - {CompletionCandidates.FirstSentence(description)}");
+        new RoffBuilder(name, section, VersionCommand.CurrentVersion, ManualName).AddSection("NAME").AddText($"{name} - {CompletionCandidates.FirstSentence(description)}");
 
     /// <summary>Adds a section that lists terms and their descriptions.</summary>
     public static void AddTerms(RoffBuilder page, string title, IEnumerable<(string Name, string Meaning)> terms)
     {
-        page.Section(title);
+        page.AddSection(title);
         foreach (var (name, meaning) in terms)
-            page.Term(name, "", meaning);
+            page.AddTerm(name, "", meaning);
     }
 
     /// <summary>Adds the SEE ALSO section and returns the finished page.</summary>
-    public static string FinishPage(RoffBuilder page, IEnumerable<string> pages) => page.Section("SEE ALSO").Text(string.Join(", ", pages)).ToString();
+    public static string FinishPage(RoffBuilder page, IEnumerable<string> pages) => page.AddSection("SEE ALSO").AddText(string.Join(", ", pages)).ToString();
 
     private static void AddExitCodes(RoffBuilder page) =>
         AddTerms(page, "EXIT STATUS", ExitCode.All.Select(static code => (code.Code.ToString(CultureInfo.InvariantCulture), ToSentence(code.Meaning))));
 
     private static void AddOption(RoffBuilder page, OptionDescriptor option) =>
-        page.Term(string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)), option.ValueName ?? "", DescribeWithChoices(option));
+        page.AddTerm(string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)), option.ValueName ?? "", DescribeWithChoices(option));
 
     private static string DescribeWithChoices(OptionDescriptor option) =>
         option.Choices.Count is > 0 and < 12 ? $"{option.Description} One of {string.Join(", ", option.Choices)}." : option.Description;

@@ -13,23 +13,23 @@ internal sealed class RoffBuilder
         _text.Append(CultureInfo.InvariantCulture, $".TH {Quote(title.ToUpperInvariant())} {section} \"\" {Quote($"Membership {version}")} {Quote(manual)}\n.nh\n");
 
     /// <summary>Adds a section heading.</summary>
-    public RoffBuilder Section(string title) => AppendLine($".SH {Quote(title)}");
+    public RoffBuilder AddSection(string title) => AppendLine($".SH {Quote(title)}");
 
     /// <summary>Adds a subsection heading.</summary>
-    public RoffBuilder Subsection(string title) => AppendLine($".SS {Quote(title)}");
+    public RoffBuilder AddSubsection(string title) => AppendLine($".SS {Quote(title)}");
 
     /// <summary>Adds text as a new paragraph.</summary>
-    public RoffBuilder Paragraph(string text) => AppendLine(".PP").AppendLine(EscapeLine(text));
+    public RoffBuilder AddParagraph(string text) => AppendLine(".PP").AppendLine(EscapeLine(text));
 
     /// <summary>Adds text without starting a new paragraph, for use directly after a heading.</summary>
-    public RoffBuilder Text(string text) => AppendLine(EscapeLine(text));
+    public RoffBuilder AddText(string text) => AppendLine(EscapeLine(text));
 
     /// <summary>Adds a term in bold, an optional value in italics, and an indented explanation below them.</summary>
-    public RoffBuilder Term(string term, string value, string explanation) =>
+    public RoffBuilder AddTerm(string term, string value, string explanation) =>
         AppendLine(".TP").AppendLine(value.Length == 0 ? $"\\fB{EscapeInline(term)}\\fR" : $"\\fB{EscapeInline(term)}\\fR \\fI{EscapeInline(value)}\\fR").AppendLine(EscapeLine(explanation));
 
     /// <summary>Adds one synopsis line: the command in bold, followed by its options and arguments.</summary>
-    public RoffBuilder Synopsis(string command, IEnumerable<string> rest)
+    public RoffBuilder AddSynopsis(string command, IEnumerable<string> rest)
     {
         AppendLine(".HP 4");
         var parts = rest.Select(part => EscapeInline(part).Replace(" ", "\\ ", StringComparison.Ordinal));

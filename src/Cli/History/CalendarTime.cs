@@ -26,7 +26,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     public static CalendarTime? Parse(string text, TimeZoneInfo local)
     {
         var found = TimeOfDayPattern().Match(text);
-        if (TimeRange().IsMatch(text) || (found.Success ? ParseTimeOfDay(found) : TimeSpan.Zero) is not { } clock) return null;
+        if (TimeRangePattern().IsMatch(text) || (found.Success ? ParseTimeOfDay(found) : TimeSpan.Zero) is not { } clock) return null;
         var rest = found.Success ? $"{text[..found.Index]} {text[(found.Index + found.Length)..]}" : text;
         List<string> words = [.. rest.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)];
         var (zone, isDaylight) = (local, (bool?)null);
@@ -108,7 +108,7 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
 
     private static TimeSpan? ParseTimeOfDay(Match found)
     {
-        var (hour, minute, second) = (ParseGroupNumber(found, "hour"), ParseGroupNumber(found, "minute"), ParseGroupNumber(found, "second"));
+        var (hour, minute, second) = (ParseRegexGroupAsInt(found, "hour"), ParseRegexGroupAsInt(found, "minute"), ParseRegexGroupAsInt(found, "second"));
         if (found.Groups["half"] is { Success: true } half)
         {
             if (hour is < 1 or > 12) return null;
@@ -125,17 +125,17 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         if (word.ToUpperInvariant() is "Z" or "UTC" or "GMT") return (TimeZoneInfo.Utc, null);
         if (OffsetPattern().Match(word) is { Success: true } found)
         {
-            var size = new TimeSpan(ParseGroupNumber(found, "hour"), ParseGroupNumber(found, "minute"), 0);
+            var size = new TimeSpan(ParseRegexGroupAsInt(found, "hour"), ParseRegexGroupAsInt(found, "minute"), 0);
             var offset = word.Contains('-', StringComparison.Ordinal) ? -size : size;
             return size <= TimeSpan.FromHours(14) ? (TimeZoneInfo.CreateCustomTimeZone(word, offset, word, word), null) : null;
         }
 
         if (word == local.StandardName) return (local, false);
         if (word == local.DaylightName) return (local, true);
-        return ZoneName().IsMatch(word) && TimeZoneInfo.TryFindSystemTimeZoneById(word, out var zone) ? (zone, null) : null;
+        return ZoneNamePattern().IsMatch(word) && TimeZoneInfo.TryFindSystemTimeZoneById(word, out var zone) ? (zone, null) : null;
     }
 
-    private static int ParseGroupNumber(Match found, string group) =>
+    private static int ParseRegexGroupAsInt(Match found, string group) =>
         found.Groups[group].Success ? int.Parse(found.Groups[group].Value, CultureInfo.InvariantCulture) : 0;
 
     [GeneratedRegex(
@@ -148,11 +148,11 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
 
     // Matches input such as 10:00-11:00, which is more likely a range than a time with an offset.
     [GeneratedRegex(@"(^| )[0-9]{1,2}:[0-9]{2}-[0-9]")]
-    private static partial Regex TimeRange();
+    private static partial Regex TimeRangePattern();
 
     [GeneratedRegex(@"^(?:UTC|GMT)?[+-](?<hour>[0-9]{1,2})(?::?(?<minute>[0-5][0-9]))?\z")]
     private static partial Regex OffsetPattern();
 
     [GeneratedRegex(@"^[A-Za-z]+(/[A-Za-z][A-Za-z0-9_+-]*)+\z")]
-    private static partial Regex ZoneName();
+    private static partial Regex ZoneNamePattern();
 }

@@ -7,7 +7,7 @@ namespace Membership.Cli.History;
 internal static class HistoryCommand
 {
     /// <summary>Creates the <c>--also</c> option, which names further daemons whose history is merged in.</summary>
-    public static Option<string[]> CreateAlsoOption() => new("--also") { Description = "Also include the history of this daemon (Unix socket or https://HOST:PORT). Can be repeated. An event seen by several nodes is shown once.", HelpName = "ADDRESS", DefaultValueFactory = static _ => [] };
+    public static Option<string[]> CreateExtraDaemonsOption() => new("--also") { Description = "Also include the history of this daemon (Unix socket or https://HOST:PORT). Can be repeated. An event seen by several nodes is shown once.", HelpName = "ADDRESS", DefaultValueFactory = static _ => [] };
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
@@ -16,7 +16,7 @@ internal static class HistoryCommand
         var until = new Option<string?>("--until") { Description = "Show only events up to this time.", HelpName = "TIME" };
         var about = new Option<string?>("--about") { Description = "Show only events about this node or resource.", HelpName = "NAME" };
         var last = new Option<int>("--last") { Description = "Show the latest N events, 1 to 10000.", DefaultValueFactory = static _ => 50, HelpName = "N" };
-        var also = CreateAlsoOption();
+        var also = CreateExtraDaemonsOption();
         return new Command("history", "Show the node's event history with times and reasons: membership, quorum, links, resources and their downtime, locks of lost nodes, configuration changes and operator commands.") { since, until, about, last, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = OptionValues.RequireInRange(parse, last, 1, 10_000);
@@ -43,9 +43,9 @@ internal static class HistoryCommand
                 () =>
                 {
                     var screen = new Screen(host.Terminal);
-                    if (history.Events.Count == 0) screen.AddLine(new Span($" {string.Join(", ", history.Nodes)} {(history.Nodes.Count == 1 ? "has" : "have")} no matching events."));
+                    if (history.Events.Count == 0) screen.AddLine(new StyledSpan($" {string.Join(", ", history.Nodes)} {(history.Nodes.Count == 1 ? "has" : "have")} no matching events."));
                     new HistoryFormatter(host).AddTo(screen, history);
-                    foreach (var note in notes) screen.AddLine(3, new Span($" {Symbols.ForTerminal(host.Terminal).Triangle} {note}", TextStyle.Warning));
+                    foreach (var note in notes) screen.AddLine(3, new StyledSpan($" {TerminalSymbols.ForTerminal(host.Terminal).Triangle} {note}", TextStyle.Warning));
                     return screen;
                 });
             return ExitCode.Ok;

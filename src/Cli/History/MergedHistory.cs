@@ -37,7 +37,7 @@ internal sealed class MergedHistory
         foreach (var response in responses)
         {
             var clockOffsetMs = response == responses[0] ? 0 : EstimateClockOffsetMs(responses[0], response);
-            if (clockOffsetMs != 0) clockWarnings.Add($"the clock of {response.Node} is {Durations.Format(TimeSpan.FromMilliseconds(Math.Abs(clockOffsetMs)))} {(clockOffsetMs > 0 ? "ahead of" : "behind")} that of {responses[0].Node}; its timestamps were adjusted");
+            if (clockOffsetMs != 0) clockWarnings.Add($"the clock of {response.Node} is {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(Math.Abs(clockOffsetMs)))} {(clockOffsetMs > 0 ? "ahead of" : "behind")} that of {responses[0].Node}; its timestamps were adjusted");
             all.AddRange(response.Events.Select(entry => (entry.UnixMs - clockOffsetMs, response.Node, entry)));
         }
 

@@ -55,24 +55,24 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
     private Screen Draw(string name, DateTimeOffset at, (MergedHistory.MergedEvent? Then, MergedHistory.MergedEvent? Next) change, string unknown, MergedHistory? causes, string nodes)
     {
         var (current, next) = change;
-        var (screen, text, symbols) = (new Screen(context.Host.Terminal), new HistoryFormatter(context.Host), Symbols.ForTerminal(context.Host.Terminal));
-        screen.AddLine(new Span($" {name} at {text.FormatTime(at)}"));
-        if (unknown.Length > 0) screen.AddLine(3, new Span($" {symbols.Triangle} None of the queried nodes knew the resource's state at that time: {unknown}.", TextStyle.Warning));
-        if (current is null) screen.AddLine(new Span($" {symbols.Bar} No record for that time: the history of {nodes} starts later, or the resource was not configured."));
+        var (screen, text, symbols) = (new Screen(context.Host.Terminal), new HistoryFormatter(context.Host), TerminalSymbols.ForTerminal(context.Host.Terminal));
+        screen.AddLine(new StyledSpan($" {name} at {text.FormatTime(at)}"));
+        if (unknown.Length > 0) screen.AddLine(3, new StyledSpan($" {symbols.Triangle} None of the queried nodes knew the resource's state at that time: {unknown}.", TextStyle.Warning));
+        if (current is null) screen.AddLine(new StyledSpan($" {symbols.Bar} No record for that time: the history of {nodes} starts later, or the resource was not configured."));
         else
         {
-            screen.AddLine(3, new Span($" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{HistoryFormatter.FormatEvent(current)}, since {text.FormatTime(current.At)}{(current.Event.Reason.Length > 0 ? $": {current.Event.Reason.TrimEnd('.')}" : "")}."));
-            screen.AddLine(3, new Span($" {symbols.Bar} {(next is null ? "No change has been recorded since then." : $"Next change at {text.FormatTime(next.At)}: {next.Event.Text}.")}", TextStyle.Dim));
+            screen.AddLine(3, new StyledSpan($" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{HistoryFormatter.FormatEvent(current)}, since {text.FormatTime(current.At)}{(current.Event.Reason.Length > 0 ? $": {current.Event.Reason.TrimEnd('.')}" : "")}."));
+            screen.AddLine(3, new StyledSpan($" {symbols.Bar} {(next is null ? "No change has been recorded since then." : $"Next change at {text.FormatTime(next.At)}: {next.Event.Text}.")}", TextStyle.Dim));
         }
 
         if (causes is { Events.Count: > 0 })
         {
             screen.AddLine();
-            screen.AddLine(new Span(" preceding events:"));
+            screen.AddLine(new StyledSpan(" preceding events:"));
             text.AddTo(screen, causes);
         }
 
-        foreach (var warning in reader.Warnings) screen.AddLine(3, new Span($" {symbols.Triangle} {warning}", TextStyle.Warning));
+        foreach (var warning in reader.Warnings) screen.AddLine(3, new StyledSpan($" {symbols.Triangle} {warning}", TextStyle.Warning));
         return screen;
     }
 }

@@ -45,8 +45,8 @@ internal static partial class TimeArgument
     {
         var now = time.GetUtcNow();
         if (text.Equals("now", StringComparison.OrdinalIgnoreCase)) return now.ToUnixTimeMilliseconds();
-        if (UnixTime().IsMatch(text)) return (long)(decimal.Parse(text[1..], CultureInfo.InvariantCulture) * 1000);
-        if (AmbiguousNumber().IsMatch(text))
+        if (UnixTimePattern().IsMatch(text)) return (long)(decimal.Parse(text[1..], CultureInfo.InvariantCulture) * 1000);
+        if (AmbiguousNumberPattern().IsMatch(text))
             throw new FormatException("the number is ambiguous; add a unit (90s), write a date (2026-12-21), or put @ before a Unix time");
         if (ParseRelativeTime(text) is { } age) return now.ToUnixTimeMilliseconds() - (long)age.TotalMilliseconds;
         var calendarTime = CalendarTime.Parse(text, time.LocalTimeZone)
@@ -59,19 +59,19 @@ internal static partial class TimeArgument
     {
         var amount = text.EndsWith(" ago", StringComparison.OrdinalIgnoreCase) ? text[..^" ago".Length]
             : text is ['-', .. var rest] ? rest : text;
-        if (Durations.TryParse(amount, out var age)) return age;
-        return CountedUnit().Match(amount) is { Success: true } counted && Units.TryGetValue(counted.Groups[2].Value, out var unit)
+        if (DurationAndSizeText.TryParseDuration(amount, out var age)) return age;
+        return NumberWithUnitPattern().Match(amount) is { Success: true } counted && Units.TryGetValue(counted.Groups[2].Value, out var unit)
             ? unit * int.Parse(counted.Groups[1].Value, CultureInfo.InvariantCulture)
             : null;
     }
 
     [GeneratedRegex(@"^@[0-9]{1,11}(\.[0-9]{1,9})?\z")]
-    private static partial Regex UnixTime();
+    private static partial Regex UnixTimePattern();
 
     // A plain number means seconds, unless it looks like a time (0312), a year, a date (20261221, 21.12) or a Unix time.
     [GeneratedRegex(@"^(0[0-9]+|20[1-9][0-9]|[0-9]{8,}|[0-9]*\.[0-9]*)\z")]
-    private static partial Regex AmbiguousNumber();
+    private static partial Regex AmbiguousNumberPattern();
 
     [GeneratedRegex(@"^([0-9]{1,6}) ?([a-zA-Z]+?)[sS]?\z")]
-    private static partial Regex CountedUnit();
+    private static partial Regex NumberWithUnitPattern();
 }

@@ -39,19 +39,19 @@ internal static class ConfigImportCommand
             var machine = host.InspectLocalHost();
             var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), machine, notes, cancellationToken);
             var known = ParseAddressOptions(addresses.Name, parse.GetValue(addresses) ?? []);
-            var explicitNodes = parse.GetValue(nodes) is { } list ? ConfigInitCommand.Parse(list) : [];
+            var explicitNodes = parse.GetValue(nodes) is { } list ? ConfigInitCommand.ParseNodeList(list) : [];
             var found = explicitNodes.Count > 0 ? known : await ResolveHostNamesAsync(host, imported.HostNames, known, cancellationToken);
             var choices = new ImportOptions(parse.GetValue(cluster), explicitNodes, found)
             {
                 Machine = machine,
-                AgentParameters = await InstalledAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
+                AgentParameters = await InstalledFenceAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
             };
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
-                notes.AddRange(LinkNetworks.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
-                    .Select(text => new ImportNote(0, imported.HasExplicitAddresses ? NoteKind.Decision : NoteKind.Mistake, text)));
+                notes.AddRange(LinkSubnetChecker.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
+                    .Select(text => new ImportNote(0, imported.HasExplicitAddresses ? ImportNoteSeverity.Decision : ImportNoteSeverity.Mistake, text)));
             if (configuration is { Secrets: { Count: > 0 } secrets } && parse.GetValue(output) is null)
-                notes.Add(new ImportNote(0, NoteKind.Decision, $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
+                notes.Add(new ImportNote(0, ImportNoteSeverity.Decision, $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
             notes = ImportNote.Sort(notes);
             await WriteNotesAsync(host, imported.Name, notes);
             if (configuration is null || notes.Exists(static note => note.IsError))
@@ -67,7 +67,7 @@ internal static class ConfigImportCommand
         string[] files = [];
         if (folder is not null)
         {
-            var (written, key) = ConfigInitCommand.WriteFiles(folder, configuration.Cluster, text, configuration.Secrets);
+            var (written, key) = ConfigInitCommand.WriteFiles(folder, configuration.ClusterName, text, configuration.Secrets);
             files = [written, key, .. configuration.Secrets.Select(secret => Path.Combine(folder, secret.File))];
         }
         if (isJson)
@@ -82,7 +82,7 @@ internal static class ConfigImportCommand
 
     private static void WriteJson(Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
     {
-        json.WriteString("cluster", configuration.Cluster);
+        json.WriteString("cluster", configuration.ClusterName);
         json.WriteNumber("nodes", configuration.Nodes.Count);
         json.WriteArray("files", files, file => json.WriteStringValue(Path.GetFullPath(file)));
         json.WriteString("configuration", text);
@@ -107,11 +107,11 @@ internal static class ConfigImportCommand
         }
     }
 
-    private static string SeverityPrefix(NoteKind kind) => kind switch
+    private static string SeverityPrefix(ImportNoteSeverity kind) => kind switch
     {
-        NoteKind.Mistake => "error: ",
-        NoteKind.Decision => "action needed: ",
-        NoteKind.Difference => "changed: ",
+        ImportNoteSeverity.Mistake => "error: ",
+        ImportNoteSeverity.Decision => "action needed: ",
+        ImportNoteSeverity.Difference => "changed: ",
         _ => "",
     };
 

@@ -10,7 +10,7 @@ internal sealed partial class FenceDeviceBuilder
     private readonly Dictionary<string, ImportedSecret> _secrets = new(StringComparer.Ordinal);
 
     /// <summary>Returns whether a parameter is a secret that must be kept out of the world-readable configuration file.</summary>
-    public static bool IsSecret(string key, string value) => FenceAgents.IsSecret(key) || UrlWithPassword().IsMatch(value);
+    public static bool IsSecret(string key, string value) => FenceAgents.IsSecretParameter(key) || UrlWithPasswordPattern().IsMatch(value);
 
     /// <summary>Builds the fence device entry for one node.</summary>
     /// <param name="definition">The imported device definition.</param>
@@ -23,8 +23,8 @@ internal sealed partial class FenceDeviceBuilder
         return new ImportedFenceDevice(definition.Origin, definition.Agent, [.. all.Where(static each => !IsSecret(each.Key, each.Value))])
         {
             Secrets = [.. all.Where(static each => IsSecret(each.Key, each.Value)).Select(each => (each.Key, GetOrAddSecretFile(each.Value)))],
-            OffWithin = definition.OffWithin,
-            StaysOff = definition.StaysOff,
+            PowerOffTimeout = definition.PowerOffTimeout,
+            StaysOffAfterFencing = definition.StaysOffAfterFencing,
         };
     }
 
@@ -36,5 +36,5 @@ internal sealed partial class FenceDeviceBuilder
     }
 
     [GeneratedRegex("://[^/:@]*:[^/@]*@")]
-    private static partial Regex UrlWithPassword();
+    private static partial Regex UrlWithPasswordPattern();
 }

@@ -3,7 +3,7 @@ namespace Membership.Cli.Import;
 /// <summary>A heartbeat or Pacemaker fence device, translated to fence agent parameters but not yet assigned to nodes.</summary>
 /// <param name="Origin">The source line, with the parameters omitted.</param>
 /// <param name="Agent">The name of the fence agent.</param>
-internal sealed record FenceDeviceDefinition(OriginalLine Origin, string Agent)
+internal sealed record FenceDeviceDefinition(ImportSourceLine Origin, string Agent)
 {
     /// <summary>The nodes that the device fences, spelled as in the imported file, each with its mapped plug if any. Empty if the file lists no nodes.</summary>
     public IReadOnlyList<(string Node, string? Plug)> Targets { get; init; } = [];
@@ -18,11 +18,11 @@ internal sealed record FenceDeviceDefinition(OriginalLine Origin, string Agent)
     public string? FixedPlug { get; init; }
 
     /// <summary>The device's power-off timeout (<c>off_within</c>), or null if it is unknown or the default is sufficient.</summary>
-    public TimeSpan? OffWithin { get; init; }
+    public TimeSpan? PowerOffTimeout { get; init; }
 
     /// <summary>The fencing delay that the original cluster applied before using the device.</summary>
     public TimeSpan Delay { get; init; }
 
     /// <summary>Whether a fenced node stays powered off instead of being powered on again.</summary>
-    public bool StaysOff { get; init; }
+    public bool StaysOffAfterFencing { get; init; }
 }

@@ -8,7 +8,7 @@ namespace Membership.Cli.Import;
 /// </summary>
 /// <param name="report">Receives the notes about the device. Notes never quote a value that may be a secret.</param>
 internal sealed partial class FenceDeviceReader(
-    OriginalLine origin, string type, ForeignSettings settings, Action<NoteKind, string> report)
+    ImportSourceLine origin, string type, SourceSettings settings, Action<ImportNoteSeverity, string> report)
 {
     /// <summary>The fence agents for a single host's BMC (management controller), where the device address alone identifies the host.</summary>
     private static readonly string[] BmcAgents =
@@ -29,10 +29,10 @@ internal sealed partial class FenceDeviceReader(
     private static readonly char[] MapSeparators = [' ', '\t', ';'];
 
     /// <summary>The cluster-wide <c>stonith-timeout</c>, or null if it is not set.</summary>
-    public TimeSpan? ClusterTimeout { get; init; }
+    public TimeSpan? ClusterStonithTimeout { get; init; }
 
     /// <summary>Whether the original cluster is configured to leave fenced nodes powered off.</summary>
-    public bool ClusterStaysOff { get; init; }
+    public bool ClusterLeavesNodesOff { get; init; }
 
     /// <summary>The parameters that the installed agent accepts, or null if they are unknown.</summary>
     public IReadOnlySet<string>? AgentParameters { get; init; }
@@ -48,14 +48,14 @@ internal sealed partial class FenceDeviceReader(
     {
         var definition = new FenceDeviceDefinition(origin, agent)
         {
-            Targets = TakeTargets(),
-            OffWithin = FenceTimeouts.TakeOffWithin(agent, settings, ClusterTimeout, report),
-            Delay = FenceTimeouts.TakeDelay(settings, report),
-            StaysOff = settings.TakeAll(IsPowerOff).Count > 0 || ClusterStaysOff,
+            Targets = ConsumeTargets(),
+            PowerOffTimeout = FenceTimeouts.ConsumePowerOffTimeout(agent, settings, ClusterStonithTimeout, report),
+            Delay = FenceTimeouts.ConsumeDelay(settings, report),
+            StaysOffAfterFencing = settings.ConsumeAll(IsPowerOff).Count > 0 || ClusterLeavesNodesOff,
         };
-        var hostArgument = settings.Take("pcmk_host_argument");
-        var password = settings.Take("password", "passwd", "ilo_password");
-        var parameters = StonithPlugins.HasReplacement(type) ? StonithPlugins.TakeParameters(settings, report) : TakeParameters();
+        var hostArgument = settings.Consume("pcmk_host_argument");
+        var password = settings.Consume("password", "passwd", "ilo_password");
+        var parameters = StonithPlugins.HasReplacement(type) ? StonithPlugins.ConsumeAgentParameters(settings, report) : ConsumeParameters();
         if (password is not null)
             parameters.Add(("password", password));
         definition = WithPlug(definition, parameters, hostArgument);
@@ -65,44 +65,44 @@ internal sealed partial class FenceDeviceReader(
     }
 
     private static bool IsPassedToAgent(string name) =>
-        ParameterName().IsMatch(name) && !name.StartsWith("pcmk_", StringComparison.Ordinal)
-        && !ReservedParameters.Contains(FenceAgents.Normalize(name)) && FenceAgents.DescribeFalseOffRisk(name) is null;
+        ParameterNamePattern().IsMatch(name) && !name.StartsWith("pcmk_", StringComparison.Ordinal)
+        && !ReservedParameters.Contains(FenceAgents.NormalizeParameterName(name)) && FenceAgents.DescribeFalseOffRisk(name) is null;
 
-    private static bool IsPowerOff(ForeignSetting setting) =>
+    private static bool IsPowerOff(SourceSetting setting) =>
         setting is { Name: "pcmk_reboot_action" or "action", Value: "off" or "poweroff" };
 
-    private List<(string Node, string? Plug)> TakeTargets()
+    private List<(string Node, string? Plug)> ConsumeTargets()
     {
         var targets = new List<(string Node, string? Plug)>();
-        foreach (var pair in settings.Take("pcmk_host_map")?.Split(MapSeparators, StringSplitOptions.RemoveEmptyEntries) ?? [])
-            if (pair.Split([':', '='], 2) is [{ Length: > 0 } node, { Length: > 0 } plug] && !MalformedPlug().IsMatch(plug))
+        foreach (var pair in settings.Consume("pcmk_host_map")?.Split(MapSeparators, StringSplitOptions.RemoveEmptyEntries) ?? [])
+            if (pair.Split([':', '='], 2) is [{ Length: > 0 } node, { Length: > 0 } plug] && !MalformedPlugPattern().IsMatch(plug))
                 targets.Add((node, plug));
             else
-                report(NoteKind.Mistake, $"pcmk_host_map has the invalid entry {pair}; use NODE:PLUG;NODE:PLUG, without spaces in a plug");
-        List<string?> lists = [settings.Take("pcmk_host_list")];
-        if (StonithPlugins.HasReplacement(type) && settings.Take("hostname", "hostlist") is { } pluginHosts and not "AUTO")
+                report(ImportNoteSeverity.Mistake, $"pcmk_host_map has the invalid entry {pair}; use NODE:PLUG;NODE:PLUG, without spaces in a plug");
+        List<string?> lists = [settings.Consume("pcmk_host_list")];
+        if (StonithPlugins.HasReplacement(type) && settings.Consume("hostname", "hostlist") is { } pluginHosts and not "AUTO")
             lists.Add(pluginHosts);
         var listed = lists.SelectMany(static list => list?.Split(ListSeparators, StringSplitOptions.RemoveEmptyEntries) ?? []);
         targets.AddRange(listed.Select(static node => (node, (string?)null)));
-        settings.TakeAll(each => each is { Name: "pcmk_host_check", Value: "static-list" } && targets.Count > 0);
+        settings.ConsumeAll(each => each is { Name: "pcmk_host_check", Value: "static-list" } && targets.Count > 0);
         return targets;
     }
 
-    private List<(string Key, string Value)> TakeParameters()
+    private List<(string Key, string Value)> ConsumeParameters()
     {
         // Fence agents treat dashes as underscores, but their metadata lists only one spelling.
         string PreferredSpelling(string name) =>
-            AgentParameters is { } known && !known.Contains(name) && known.Contains(FenceAgents.Normalize(name))
-                ? FenceAgents.Normalize(name)
+            AgentParameters is { } known && !known.Contains(name) && known.Contains(FenceAgents.NormalizeParameterName(name))
+                ? FenceAgents.NormalizeParameterName(name)
                 : name;
 
         var parameters = new List<(string Key, string Value)>();
         var unknown = new List<string>();
-        foreach (var duplicates in settings.TakeAll(static each => IsPassedToAgent(each.Name)).GroupBy(static each => FenceAgents.Normalize(each.Name)))
+        foreach (var duplicates in settings.ConsumeAll(static each => IsPassedToAgent(each.Name)).GroupBy(static each => FenceAgents.NormalizeParameterName(each.Name)))
         {
             var name = PreferredSpelling(duplicates.First().Name);
             if (duplicates.Any(each => each.Value != duplicates.First().Value))
-                report(NoteKind.Mistake, $"{name} is set to different values; keep one");
+                report(ImportNoteSeverity.Mistake, $"{name} is set to different values; keep one");
             // Always keep the plug parameter. Without it, the device would appear to serve every node.
             if (AgentParameters?.Contains(name) == false && name is not ("plug" or "port" or "uuid" or "domain"))
                 unknown.Add(name);
@@ -110,7 +110,7 @@ internal sealed partial class FenceDeviceReader(
                 parameters.Add((name, duplicates.First().Value));
         }
         if (unknown.Count > 0)
-            report(NoteKind.Decision,
+            report(ImportNoteSeverity.Decision,
                 $"parameters not imported because the locally installed {type} does not support them: {string.Join(", ", unknown)}");
         return parameters;
     }
@@ -121,7 +121,7 @@ internal sealed partial class FenceDeviceReader(
         var isNone = string.Equals(hostArgument, "none", StringComparison.OrdinalIgnoreCase);
         var custom = isNone || hostArgument is "plug" or "port" ? null : hostArgument;
         if (custom is not null && !IsPassedToAgent(custom))
-            report(NoteKind.Mistake, "pcmk_host_argument does not name a parameter that selects a host; correct it");
+            report(ImportNoteSeverity.Mistake, "pcmk_host_argument does not name a parameter that selects a host; correct it");
         string[] names = custom is not null ? [custom] : ["plug", "port", definition.Agent is "fence_xvm" or "fence_virt" ? "domain" : "uuid"];
         parameters.RemoveAll(each => names.Contains(each.Key) && each.Value.Equals("dynamic", StringComparison.OrdinalIgnoreCase));
         definition = definition with { Parameters = parameters };
@@ -132,13 +132,13 @@ internal sealed partial class FenceDeviceReader(
         if (isBmc || (isNone && plugs.Count == 0))
         {
             if (isMapped)
-                report(NoteKind.Information, "the plugs in pcmk_host_map are ignored: the device controls a single host");
+                report(ImportNoteSeverity.Information, "the plugs in pcmk_host_map are ignored: the device controls a single host");
             return definition;
         }
         if (plugs.Count == 0)
             return definition with { PlugParameter = custom ?? "plug" };
         if (plugs.Count > 1 || definition.Targets.Any(target => target.Plug is not null && target.Plug != plugs[0]))
-            report(NoteKind.Mistake,
+            report(ImportNoteSeverity.Mistake,
                 $"the fixed plug {plugs[0]} conflicts with a plug in pcmk_host_map or in another parameter; keep only the correct one");
         return definition with { FixedPlug = plugs[0] };
     }
@@ -148,25 +148,25 @@ internal sealed partial class FenceDeviceReader(
         var plugs = definition.Targets.Select(static target => (Key: "the host list or map", Value: target.Plug ?? target.Node));
         foreach (var (key, value) in definition.Parameters.Concat(plugs))
             if (value.Any(char.IsControl))
-                report(NoteKind.Mistake, $"{key} contains a line break or another control character; remove the character");
-            else if (Placeholder.IsMaskedOrPlaceholder(value, FenceDeviceBuilder.IsSecret(key, value)))
-                report(NoteKind.Mistake, $"{key} is masked or a placeholder; put the real value in the input file. "
+                report(ImportNoteSeverity.Mistake, $"{key} contains a line break or another control character; remove the character");
+            else if (TemplatePlaceholderDetector.IsMaskedOrPlaceholder(value, FenceDeviceBuilder.IsSecret(key, value)))
+                report(ImportNoteSeverity.Mistake, $"{key} is masked or a placeholder; put the real value in the input file. "
                     + "crm configure show masks passwords, but cibadmin --query does not");
     }
 
     private void ReportConflictsAndUnused()
     {
         foreach (var names in settings.Conflicts)
-            report(NoteKind.Mistake, $"{names} is set to different values; keep one");
+            report(ImportNoteSeverity.Mistake, $"{names} is set to different values; keep one");
         if (settings.Unused.Count > 0)
-            report(NoteKind.Difference,
+            report(ImportNoteSeverity.Difference,
                 $"settings that are not imported: {string.Join(", ", settings.Unused.Select(static each => each.Name).Distinct())}");
     }
 
     [GeneratedRegex(@"^[A-Za-z][A-Za-z0-9_-]{0,63}\z")]
-    private static partial Regex ParameterName();
+    private static partial Regex ParameterNamePattern();
 
     // Matches a comma used instead of a semicolon (n1:1,n2:2), or a backslash, which escapes a separator.
     [GeneratedRegex(@",[^,:=]*[:=]|\\")]
-    private static partial Regex MalformedPlug();
+    private static partial Regex MalformedPlugPattern();
 }

@@ -6,7 +6,7 @@ namespace Membership.Cli.Import;
 internal static class FenceDeviceValidator
 {
     /// <summary>The parameters that, together with the address and plug, identify the host that a device controls.</summary>
-    private static readonly string[] Selectors =
+    private static readonly string[] HostSelectorParameters =
     [
         "target", "systems_uri", "switch", "managed", "zone", "region", "project", "resourceGroup", "subscriptionId", "namespace",
         "suborg", "vmware_datacenter", "session_url", "instance", "multicast_address",
@@ -17,28 +17,28 @@ internal static class FenceDeviceValidator
 
     /// <summary>Reports outlets shared by two nodes, nodes with no or too many fence devices, and levels that may be redundant power supplies.</summary>
     /// <param name="at">The source line to which notes about a node are attached.</param>
-    public static void Validate(IReadOnlyList<ImportedNode> nodes, OriginalLine at, List<ImportNote> notes)
+    public static void Validate(IReadOnlyList<ImportedNode> nodes, ImportSourceLine at, List<ImportNote> notes)
     {
         var owners = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var node in nodes)
         {
-            foreach (var device in node.Fence.SelectMany(static level => level))
+            foreach (var device in node.FencingLevels.SelectMany(static level => level))
                 if (GetOutletKeys(device).FirstOrDefault(outlet => !owners.TryAdd(outlet, node.Name)
                     && owners[outlet] != node.Name) is { } shared)
-                    notes.Add(ImportNote.At(device.Origin, NoteKind.Mistake,
+                    notes.Add(ImportNote.At(device.Origin, ImportNoteSeverity.Mistake,
                         $"{device.Origin.Text}: {owners[shared]} and {node.Name} have the "
                         + "same address and plug, so fencing one could power off the other; give each node its own device or plug"));
-            if (node.Fence.Count == 0)
-                notes.Add(ImportNote.At(at, NoteKind.Decision, $"node {node.Name}: has no fence device. Add a fence: entry for it. "
+            if (node.FencingLevels.Count == 0)
+                notes.Add(ImportNote.At(at, ImportNoteSeverity.Decision, $"node {node.Name}: has no fence device. Add a fence: entry for it. "
                     + "Otherwise, if it fails, its exclusive resources stay blocked until you run mbr node confirm-down NAME"));
-            else if (node.Fence.Count > ConfigurationLimits.FenceDevicesMax || node.Fence.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
-                notes.Add(ImportNote.At(at, NoteKind.Mistake,
+            else if (node.FencingLevels.Count > ConfigurationLimits.FenceDevicesMax || node.FencingLevels.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
+                notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake,
                     $"node {node.Name}: has more than {ConfigurationLimits.FenceDevicesMax} fencing levels, or more than {ConfigurationLimits.FenceDevicesMax} devices in one level; "
                     + "restrict each device to the nodes that it can fence"));
-            else if (node.Fence.SelectMany(static level => level.Select(static device => device.Agent).Distinct())
+            else if (node.FencingLevels.SelectMany(static level => level.Select(static device => device.Agent).Distinct())
                 .CountBy(static agent => agent)
                 .Any(static agent => agent.Value > 1))
-                notes.Add(ImportNote.At(at, NoteKind.Decision,
+                notes.Add(ImportNote.At(at, ImportNoteSeverity.Decision,
                     $"node {node.Name}: is considered fenced when any one of its levels reports power off, as before. "
                     + "If the devices feed redundant power supplies, put them in one level: fence: [[{ ... }, { ... }]]"));
         }
@@ -49,7 +49,7 @@ internal static class FenceDeviceValidator
         string? Value(params string[] keys) => device.Parameters.FirstOrDefault(each => keys.Contains(each.Key)).Value;
 
         var port = Value("ipport") is { } written && !DefaultPorts.Contains(written) ? written : "";
-        var deviceKey = $"{Value("ip", "ipaddr") ?? device.Agent}\n{port}\n{string.Join('\n', Selectors.Select(key => Value(key)))}";
+        var deviceKey = $"{Value("ip", "ipaddr") ?? device.Agent}\n{port}\n{string.Join('\n', HostSelectorParameters.Select(key => Value(key)))}";
         var plugs = FenceDeviceReader.IgnoresPlug(device.Agent, device.Parameters)
             ? null
             : Value("plug", "port", "uuid") ?? Value("domain", "nodename");

@@ -4,10 +4,10 @@ namespace Membership.Cli.Import;
 /// <param name="File">The file's path, as the operator specified it.</param>
 /// <param name="Number">The 1-based line number.</param>
 /// <param name="Text">The line's text, without comments and surrounding whitespace.</param>
-internal sealed record OriginalLine(string File, int Number, string Text);
+internal sealed record ImportSourceLine(string File, int Number, string Text);
 
 /// <summary>The severity of an import note, most urgent first. Notes appear in this order on the terminal and in the generated file.</summary>
-internal enum NoteKind
+internal enum ImportNoteSeverity
 {
     /// <summary>An error that must be fixed before a configuration can be generated. The JSON output contains this name.</summary>
     Mistake,
@@ -26,16 +26,16 @@ internal enum NoteKind
 /// <param name="Line">The 1-based line number, or 0 if the note applies to the whole file.</param>
 /// <param name="Kind">The severity of the note.</param>
 /// <param name="Text">The message.</param>
-internal sealed record ImportNote(int Line, NoteKind Kind, string Text)
+internal sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text)
 {
     /// <summary>The file that contains the line, when several files are read. Empty for the file named on the command line.</summary>
     public string File { get; init; } = "";
 
     /// <summary>Whether the note is an error that prevents the configuration from being generated.</summary>
-    public bool IsError => Kind == NoteKind.Mistake;
+    public bool IsError => Kind == ImportNoteSeverity.Mistake;
 
     /// <summary>Creates a note about a source line.</summary>
-    public static ImportNote At(OriginalLine at, NoteKind kind, string text) => new(at.Number, kind, text) { File = at.File };
+    public static ImportNote At(ImportSourceLine at, ImportNoteSeverity kind, string text) => new(at.Number, kind, text) { File = at.File };
 
     /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>
     public static List<ImportNote> Sort(IEnumerable<ImportNote> notes) =>

@@ -10,14 +10,14 @@ namespace Membership.Cli.Import;
 internal sealed record ImportOptions(string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
 {
     /// <summary>The host on which the import runs, which may be one of the cluster nodes.</summary>
-    public LocalHost Machine { get; init; } = LocalHost.Unknown;
+    public LocalHostFacts Machine { get; init; } = LocalHostFacts.Unknown;
 
     /// <summary>The parameter names accepted by each locally installed fence agent, keyed by agent name.</summary>
     public IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
 }
 
 /// <summary>The parsed configuration of another product, ready to be translated.</summary>
-internal interface IForeignConfiguration
+internal interface IImportableConfiguration
 {
     /// <summary>A display name for the imported files, used in messages that do not refer to a specific file.</summary>
     string Name { get; }

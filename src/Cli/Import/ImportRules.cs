@@ -23,7 +23,7 @@ internal static class ImportRules
     public static string? FormatVirtualIp(string text, int prefixLength, out string error)
     {
         error = $"{text} is not an IP address; use an address such as 10.0.0.100";
-        if (ForeignAddress.Parse(text) is not { } address)
+        if (ImportedAddressParser.Parse(text) is not { } address)
             return null;
         var problem = prefixLength > address.GetAddressBytes().Length * 8 ? $"not valid with prefix length {prefixLength}" : NodeAddress.CheckVirtualIp(address, prefixLength);
         error = $"{text} is {problem}; use an address that clients can reach and that no host already has";
@@ -35,7 +35,7 @@ internal static class ImportRules
     {
         if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var length) && length is >= 1 and <= 128)
             return length;
-        if (ForeignAddress.Parse(text)?.GetAddressBytes() is not { Length: 4 } mask)
+        if (ImportedAddressParser.Parse(text)?.GetAddressBytes() is not { Length: 4 } mask)
             return null;
         var bits = string.Concat(mask.Select(static part => Convert.ToString(part, 2).PadLeft(8, '0')));
         return bits.TrimEnd('0').Contains('0', StringComparison.Ordinal) || bits[0] == '0' ? null : bits.Count(static bit => bit == '1');
@@ -43,7 +43,7 @@ internal static class ImportRules
 
     /// <summary>Returns whether the text is a valid network interface name.</summary>
     public static bool IsValidInterfaceName(string name) =>
-        name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameMax && name is not ("." or "..") && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
+        name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..") && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
 
     /// <summary>Returns whether the text has the form of an absolute path to a program.</summary>
     public static bool IsAbsoluteProgramPath(string path) => path.Length > 1 && path[0] == '/' && path[^1] != '/';

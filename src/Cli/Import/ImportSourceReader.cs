@@ -8,35 +8,35 @@ namespace Membership.Cli.Import;
 internal static class ImportSourceReader
 {
     private const int BytesMax = CorosyncFile.BytesMax;
-    private const string KeepalivedName = "keepalived.conf";
-    private const string CorosyncName = "corosync.conf";
-    private const string UcarpCommon = "vip-common.conf";
+    private const string KeepalivedFileName = "keepalived.conf";
+    private const string CorosyncFileName = "corosync.conf";
+    private const string UcarpCommonFileName = "vip-common.conf";
     private const string VrrpNewKeyReason = "VRRP and CARP passwords can be read or guessed by anyone on the network";
 
     /// <summary>Reads the import sources: one file or directory, one per node, or a ucarp command line.</summary>
     /// <exception cref="CliException">A source cannot be read, or its format is not recognized.</exception>
-    public static async Task<IForeignConfiguration> ReadAsync(string[] sources, LocalHost machine, List<ImportNote> notes, CancellationToken cancellationToken)
+    public static async Task<IImportableConfiguration> ReadAsync(string[] sources, LocalHostFacts machine, List<ImportNote> notes, CancellationToken cancellationToken)
     {
         var words = sources is [var line] && line.Contains(' ', StringComparison.Ordinal) && !File.Exists(line) ? [.. UcarpFile.SplitShellWords(line)] : sources;
         if (words.Length > 1 && Path.GetFileName(words[0]) == "ucarp")
-            return new RouterConfiguration("the ucarp command line", VrrpNewKeyReason, UcarpImport.Run("ucarp", [UcarpFile.ParseCommandLine("ucarp", 1, words[1..])], notes, machine));
-        if (sources.Any(static source => File.Exists(Path.Combine(source, HeartbeatHost.MainFile)) || Path.GetFileName(source) is HeartbeatHost.MainFile or HeartbeatHost.ResourcesFile or HeartbeatHost.KeysFile))
+            return new VirtualRouterConfiguration("the ucarp command line", VrrpNewKeyReason, UcarpImport.Run("ucarp", [UcarpFile.ParseCommandLine("ucarp", 1, words[1..])], notes, machine));
+        if (sources.Any(static source => File.Exists(Path.Combine(source, HeartbeatNodeFiles.MainFile)) || Path.GetFileName(source) is HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile or HeartbeatNodeFiles.KeysFile))
             return new HeartbeatConfiguration([.. await Task.WhenAll(HeartbeatSources(sources, notes)
                 .Select(source => ReadHeartbeatAsync(source, cancellationToken)))]);
 
         var files = sources.Select(FindConfigurationFile).ToList();
         var texts = await Task.WhenAll(files.Select(file => ReadAsync(file, cancellationToken)));
         var text = TextFileDecoder.Decode(texts[0]);
-        if (Path.GetFileName(files[0]) == KeepalivedName || KeepalivedFile.Recognizes(text))
+        if (Path.GetFileName(files[0]) == KeepalivedFileName || KeepalivedFile.Recognizes(text))
         {
-            var machines = new List<RouterHost>();
+            var machines = new List<NodeVirtualRouters>();
             foreach (var (file, bytes) in files.Zip(texts))
                 machines.Add(KeepalivedImport.Run(file, KeepalivedFile.Read(await new KeepalivedIncludes(path => ReadAsync(path, cancellationToken), notes).ReadAsync(file, bytes), notes), machine, notes));
-            return new RouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
+            return new VirtualRouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
         }
         if (UcarpFile.Recognizes(text) && !PacemakerFile.Recognizes(text))
         {
-            var machines = new List<RouterHost>();
+            var machines = new List<NodeVirtualRouters>();
             foreach (var (source, file, bytes) in sources.Zip(files, texts))
             {
                 List<UcarpSettings> all = [.. await ReadUcarpAsync(file, bytes, cancellationToken)];
@@ -44,7 +44,7 @@ internal static class ImportSourceReader
                     all.AddRange(await ReadUcarpAsync(otherFile, await ReadAsync(otherFile, cancellationToken), cancellationToken));
                 machines.AddRange(UcarpImport.Run(file, all, notes, machine));
             }
-            return new RouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
+            return new VirtualRouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
         }
         return ReadCorosync(sources, files, texts, notes);
     }
@@ -73,14 +73,14 @@ internal static class ImportSourceReader
     private static IEnumerable<string> HeartbeatSources(string[] sources, List<ImportNote> notes)
     {
         var others = sources.Where(static source => File.Exists(source)
-            && Path.GetFileName(source) is not (HeartbeatHost.MainFile or HeartbeatHost.ResourcesFile or HeartbeatHost.KeysFile)).ToList();
+            && Path.GetFileName(source) is not (HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile or HeartbeatNodeFiles.KeysFile)).ToList();
         const string NotImportedMessage = "not imported: the heartbeat importer reads only ha.cf, haresources and authkeys";
-        notes.AddRange(others.Select(static other => new ImportNote(0, NoteKind.Decision, NotImportedMessage) { File = other }));
+        notes.AddRange(others.Select(static other => new ImportNote(0, ImportNoteSeverity.Decision, NotImportedMessage) { File = other }));
         return sources.Where(source => !others.Contains(source));
     }
 
     private static IEnumerable<string> UcarpFilesIn(string folder) =>
-        Directory.EnumerateFiles(folder, "vip-*.conf").Where(static file => Path.GetFileName(file) != UcarpCommon)
+        Directory.EnumerateFiles(folder, "vip-*.conf").Where(static file => Path.GetFileName(file) != UcarpCommonFileName)
             .Order(StringComparer.Ordinal);
 
     // If the source is a directory, returns the configuration file in it.
@@ -88,35 +88,35 @@ internal static class ImportSourceReader
     {
         if (!Directory.Exists(source))
             return source;
-        var known = new[] { KeepalivedName, CorosyncName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists)
+        var known = new[] { KeepalivedFileName, CorosyncFileName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists)
             ?? UcarpFilesIn(source).FirstOrDefault();
-        return known ?? throw new CliException(ErrorCatalogue.CannotRead, ("file", source), ("detail", $"the directory contains none of {HeartbeatHost.MainFile}, {KeepalivedName}, {CorosyncName} and vip-001.conf"));
+        return known ?? throw new CliException(ErrorCatalogue.CannotReadFile, ("file", source), ("detail", $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, {CorosyncFileName} and vip-001.conf"));
     }
 
     // Settings shared by all virtual IPs of a node are in vip-common.conf. They apply unless the vip-*.conf file overrides them.
     private static async Task<IReadOnlyList<UcarpSettings>> ReadUcarpAsync(string file, byte[] bytes, CancellationToken cancellationToken)
     {
-        var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommon); // The full path of a file always has a directory.
+        var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommonFileName); // The full path of a file always has a directory.
         var text = TextFileDecoder.Decode(bytes);
         if (Path.GetFileName(file).StartsWith("vip-", StringComparison.Ordinal) && File.Exists(common))
             text += "\n" + string.Join('\n', TextFileDecoder.Decode(await ReadAsync(common, cancellationToken)).Split('\n').Where(line => line.Split('=') is not [var key, _, ..] || !$"\n{text}".Contains($"\n{key}=", StringComparison.Ordinal)));
         return UcarpFile.Read(file, text);
     }
 
-    private static async Task<HeartbeatHost> ReadHeartbeatAsync(string source, CancellationToken cancellationToken)
+    private static async Task<HeartbeatNodeFiles> ReadHeartbeatAsync(string source, CancellationToken cancellationToken)
     {
         var folder = Directory.Exists(source) ? source : Path.GetDirectoryName(Path.GetFullPath(source))!; // The full path of a file always has a directory.
         string PathOf(string file) => Path.Combine(folder, file);
         async Task<byte[]?> TryReadAsync(string file) => File.Exists(PathOf(file)) ? await ReadAsync(PathOf(file), cancellationToken) : null;
 
-        var directives = await ReadAsync(PathOf(HeartbeatHost.MainFile), cancellationToken);
-        var (groups, keys) = (await TryReadAsync(HeartbeatHost.ResourcesFile), await TryReadAsync(HeartbeatHost.KeysFile));
-        return new HeartbeatHost(
+        var directives = await ReadAsync(PathOf(HeartbeatNodeFiles.MainFile), cancellationToken);
+        var (groups, keys) = (await TryReadAsync(HeartbeatNodeFiles.ResourcesFile), await TryReadAsync(HeartbeatNodeFiles.KeysFile));
+        return new HeartbeatNodeFiles(
             folder,
-            HeartbeatFile.ReadDirectives(PathOf(HeartbeatHost.MainFile), directives),
-            groups is null ? null : HeartbeatFile.ReadGroups(PathOf(HeartbeatHost.ResourcesFile), groups),
-            keys is null ? null : HeartbeatFile.ReadKeys(PathOf(HeartbeatHost.KeysFile), keys),
-            keys is null ? UnixFileMode.None : File.GetUnixFileMode(PathOf(HeartbeatHost.KeysFile)));
+            HeartbeatFile.ReadDirectives(PathOf(HeartbeatNodeFiles.MainFile), directives),
+            groups is null ? null : HeartbeatFile.ReadHaresources(PathOf(HeartbeatNodeFiles.ResourcesFile), groups),
+            keys is null ? null : HeartbeatFile.ReadAuthkeys(PathOf(HeartbeatNodeFiles.KeysFile), keys),
+            keys is null ? UnixFileMode.None : File.GetUnixFileMode(PathOf(HeartbeatNodeFiles.KeysFile)));
     }
 
     private static async Task<byte[]> ReadAsync(string file, CancellationToken cancellationToken)
@@ -128,11 +128,11 @@ internal static class ImportSourceReader
             var length = await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
             return length <= BytesMax
                 ? bytes[..length]
-                : throw new CliException(ErrorCatalogue.CannotRead, ("file", file), ("detail", $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
+                : throw new CliException(ErrorCatalogue.CannotReadFile, ("file", file), ("detail", $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new CliException(ErrorCatalogue.CannotRead, error, ("file", file), ("detail", error.Message));
+            throw new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message));
         }
     }
 }

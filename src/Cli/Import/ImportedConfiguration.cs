@@ -9,7 +9,7 @@ namespace Membership.Cli.Import;
 internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoint> Links, ulong Votes)
 {
     /// <summary>The source lines from which the node was derived.</summary>
-    public IReadOnlyList<OriginalLine> Origins { get; init; } = [];
+    public IReadOnlyList<ImportSourceLine> SourceLines { get; init; } = [];
 
     /// <summary>Whether the importer generated the node's name because the imported files contain none.</summary>
     public bool HasGeneratedName { get; init; }
@@ -18,29 +18,29 @@ internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoin
     public string? OriginalId { get; init; }
 
     /// <summary>The node's fence devices, grouped into levels. All devices in a level must be off for the level to succeed.</summary>
-    public IReadOnlyList<IReadOnlyList<ImportedFenceDevice>> Fence { get; init; } = [];
+    public IReadOnlyList<IReadOnlyList<ImportedFenceDevice>> FencingLevels { get; init; } = [];
 }
 
 /// <summary>The result of an import: another product's configuration translated to Membership settings.</summary>
 internal sealed record ImportedConfiguration
 {
     /// <summary>The cluster name.</summary>
-    public required string Cluster { get; init; }
+    public required string ClusterName { get; init; }
 
     /// <summary>A noun phrase that describes the imported files. It follows "imported from" in the generated file's header.</summary>
-    public required string Source { get; init; }
+    public required string SourceDescription { get; init; }
 
     /// <summary>A clause that explains why the old key is not reused, for a comment in the generated file.</summary>
     public required string NewKeyReason { get; init; }
 
     /// <summary>The token timeout in milliseconds, or null to use the <c>lan</c> timing profile.</summary>
-    public long? TokenMs { get; init; }
+    public long? TokenTimeoutMs { get; init; }
 
     /// <summary>The consensus timeout in milliseconds, or null for the default of 1.2 times the token timeout.</summary>
-    public long? ConsensusMs { get; init; }
+    public long? ConsensusTimeoutMs { get; init; }
 
     /// <summary>The source lines from which the timing settings were derived.</summary>
-    public IReadOnlyList<OriginalLine> TimingOrigins { get; init; } = [];
+    public IReadOnlyList<ImportSourceLine> TimingSourceLines { get; init; } = [];
 
     /// <summary>The link policy (passive, active or round-robin), or null if unspecified.</summary>
     public string? LinkPolicy { get; init; }
@@ -49,10 +49,10 @@ internal sealed record ImportedConfiguration
     public IReadOnlyList<int> LinkPriorities { get; init; } = [];
 
     /// <summary>The keys and values of the <c>quorum</c> section, in output order.</summary>
-    public required IReadOnlyList<(string Key, string Value)> Quorum { get; init; }
+    public required IReadOnlyList<(string Key, string Value)> QuorumSettings { get; init; }
 
     /// <summary>The source lines from which the <c>quorum</c> section was derived.</summary>
-    public IReadOnlyList<OriginalLine> QuorumOrigins { get; init; } = [];
+    public IReadOnlyList<ImportSourceLine> QuorumSourceLines { get; init; } = [];
 
     /// <summary>The value of <c>fencing.delay</c>, or null for the default.</summary>
     public TimeSpan? FencingDelay { get; init; }
@@ -64,45 +64,45 @@ internal sealed record ImportedConfiguration
     public IReadOnlyList<ImportedResource> Resources { get; init; } = [];
 
     /// <summary>The fence device passwords, each of which is written to its own file next to the configuration.</summary>
-    public IReadOnlyList<ImportedSecret> Secrets => [.. Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level).SelectMany(static device => device.Secrets).Select(static secret => secret.File).Distinct()];
+    public IReadOnlyList<ImportedSecret> Secrets => [.. Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level).SelectMany(static device => device.Secrets).Select(static secret => secret.File).Distinct()];
 
     /// <summary>Remarks that apply to all resources. Each becomes a comment line above the <c>resources</c> section.</summary>
-    public IReadOnlyList<string> Remarks { get; init; } = [];
+    public IReadOnlyList<string> ResourceComments { get; init; } = [];
 
     /// <summary>Renders the YAML configuration file, with the import notes as comments.</summary>
     public string Render(IReadOnlyList<ImportNote> notes)
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
-            # Configuration of the cluster "{Cluster}", imported from {EscapeComment(Source)}. Install the same file on every node as /etc/membership/membership.yaml.
+            # Configuration of the cluster "{ClusterName}", imported from {EscapeComment(SourceDescription)}. Install the same file on every node as /etc/membership/membership.yaml.
             # Check it with: mbr config check FILE
-            cluster: "{Cluster}"
+            cluster: "{ClusterName}"
 
             # The cluster key, relative to this file. The daemon requires mode 0600. The key is new: {NewKeyReason}.
-            key_file: "{Cluster}.key"
+            key_file: "{ClusterName}.key"
 
 
             """);
-        AppendOrigins(text, "", TimingOrigins);
+        AppendSourceLines(text, "", TimingSourceLines);
         text.Append("timing: ").Append(FormatTiming()).Append('\n');
         if (LinkPolicy is not null)
             text.Append("link_policy: ").Append(LinkPolicy).Append('\n');
         if (LinkPriorities.Count > 0)
             text.Append("link_priorities: [").AppendJoin(", ", LinkPriorities).Append("]\n");
-        AppendOrigins(text, "", QuorumOrigins);
-        text.Append("quorum: { ").AppendJoin(", ", Quorum.Select(static item => $"{item.Key}: {item.Value}")).Append(" }\n");
+        AppendSourceLines(text, "", QuorumSourceLines);
+        text.Append("quorum: { ").AppendJoin(", ", QuorumSettings.Select(static item => $"{item.Key}: {item.Value}")).Append(" }\n");
         if (FencingDelay is { } delay)
             text.Append("fencing: { delay: ").Append(FenceTimeouts.Format(delay)).Append(" }\n");
         text.Append("nodes:\n");
         foreach (var node in Nodes)
         {
-            AppendOrigins(text, "  ", node.Origins);
+            AppendSourceLines(text, "  ", node.SourceLines);
             text.Append(CultureInfo.InvariantCulture, $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: [{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
         }
         AppendResources(text);
         foreach (var group in ImportNote.Sort(notes).GroupBy(static note => note.Kind))
         {
-            text.Append(CultureInfo.InvariantCulture, $"\n# {Heading(group.Key)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"\n# {GetNoteHeading(group.Key)}\n");
             foreach (var note in group)
                 text.Append(CultureInfo.InvariantCulture, $"# {(note.File.Length == 0 ? "line" : EscapeComment(Path.GetFileName(note.File)))}{(note.Line == 0 ? "" : $" {note.Line}")}: {EscapeComment(note.Text)}\n");
         }
@@ -124,11 +124,11 @@ internal sealed record ImportedConfiguration
         return quoted.Append('"').ToString();
     }
 
-    private string Heading(NoteKind kind) => kind switch
+    private string GetNoteHeading(ImportNoteSeverity kind) => kind switch
     {
-        NoteKind.Decision => "Action needed:",
-        NoteKind.Difference => "Changed behavior:",
-        _ => $"Lines of {EscapeComment(Source.StartsWith("a ", StringComparison.Ordinal) ? Source[2..] : Source)} that have no equivalent:",
+        ImportNoteSeverity.Decision => "Action needed:",
+        ImportNoteSeverity.Difference => "Changed behavior:",
+        _ => $"Lines of {EscapeComment(SourceDescription.StartsWith("a ", StringComparison.Ordinal) ? SourceDescription[2..] : SourceDescription)} that have no equivalent:",
     };
 
     private void AppendResources(StringBuilder text)
@@ -136,12 +136,12 @@ internal sealed record ImportedConfiguration
         if (Resources.Count == 0)
             return;
         text.Append('\n');
-        foreach (var remark in Remarks)
+        foreach (var remark in ResourceComments)
             text.Append("# ").Append(EscapeComment(remark)).Append('\n');
         text.Append("resources:\n");
         foreach (var resource in Resources)
         {
-            AppendOrigins(text, "  ", resource.Origins);
+            AppendSourceLines(text, "  ", resource.SourceLines);
             text.Append("  - { name: ").Append(Quote(resource.Name)).Append(", type: ").Append(resource.Type);
             foreach (var (key, value) in resource.Settings)
                 text.Append(", ").Append(key).Append(": ").Append(value);
@@ -149,7 +149,7 @@ internal sealed record ImportedConfiguration
         }
     }
 
-    private static void AppendOrigins(StringBuilder text, string indent, IReadOnlyList<OriginalLine> origins)
+    private static void AppendSourceLines(StringBuilder text, string indent, IReadOnlyList<ImportSourceLine> origins)
     {
         foreach (var origin in origins)
             text.Append(CultureInfo.InvariantCulture, $"{indent}# {EscapeComment(Path.GetFileName(origin.File))} {origin.Number}: {EscapeComment(origin.Text)}\n");
@@ -159,12 +159,12 @@ internal sealed record ImportedConfiguration
 
     private string FormatTiming()
     {
-        if (TokenMs is not { } token)
+        if (TokenTimeoutMs is not { } token)
             return "lan";
-        return ConsensusMs is { } consensus ? $"{{ token: {token}ms, consensus: {consensus}ms }}" : $"{{ token: {token}ms }}";
+        return ConsensusTimeoutMs is { } consensus ? $"{{ token: {token}ms, consensus: {consensus}ms }}" : $"{{ token: {token}ms }}";
     }
 
-    private static string FormatFence(ImportedNode node) => node.Fence.Count == 0 ? "" : $", fence: [{string.Join(", ", node.Fence.Select(static level => level is [var only] ? only.Yaml : $"[{string.Join(", ", level.Select(static device => device.Yaml))}]"))}]";
+    private static string FormatFence(ImportedNode node) => node.FencingLevels.Count == 0 ? "" : $", fence: [{string.Join(", ", node.FencingLevels.Select(static level => level is [var only] ? only.Yaml : $"[{string.Join(", ", level.Select(static device => device.Yaml))}]"))}]";
 
     private static string FormatVotes(ImportedNode node) => node.Votes == 1 ? "" : $", votes: {node.Votes}";
 }

@@ -7,16 +7,16 @@ namespace Membership.Cli.Import;
 /// <param name="Origin">The source line from which the device was derived.</param>
 /// <param name="Agent">The fence agent that controls the device.</param>
 /// <param name="Parameters">The agent's parameters in output order, excluding secrets.</param>
-internal sealed record ImportedFenceDevice(OriginalLine Origin, string Agent, IReadOnlyList<(string Key, string Value)> Parameters)
+internal sealed record ImportedFenceDevice(ImportSourceLine Origin, string Agent, IReadOnlyList<(string Key, string Value)> Parameters)
 {
     /// <summary>The secret parameters, whose values are stored in separate files.</summary>
     public IReadOnlyList<(string Key, ImportedSecret File)> Secrets { get; init; } = [];
 
     /// <summary>The device's power-off timeout (<c>off_within</c>), or null for the default.</summary>
-    public TimeSpan? OffWithin { get; init; }
+    public TimeSpan? PowerOffTimeout { get; init; }
 
     /// <summary>Whether a fenced node stays powered off instead of being powered on again.</summary>
-    public bool StaysOff { get; init; }
+    public bool StaysOffAfterFencing { get; init; }
 
     /// <summary>The device as a YAML flow mapping.</summary>
     public string Yaml
@@ -30,9 +30,9 @@ internal sealed record ImportedFenceDevice(OriginalLine Origin, string Agent, IR
             entries.AddRange(isMain[true].Select(static each => Entry("secret_file", each.File.File)));
             if (isMain[false].Select(static each => Entry(each.Key, each.File.File)).ToList() is [_, ..] files)
                 entries.Add($"secret_files: {{ {string.Join(", ", files)} }}");
-            if (OffWithin is { } time)
+            if (PowerOffTimeout is { } time)
                 entries.Add($"off_within: {FenceTimeouts.Format(time)}");
-            if (StaysOff)
+            if (StaysOffAfterFencing)
                 entries.Add("after: off");
             return $"{{ {string.Join(", ", entries)} }}";
         }

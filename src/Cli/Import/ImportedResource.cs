@@ -9,8 +9,8 @@ internal sealed record ImportedResource(string Name, string Type)
     public IReadOnlyList<(string Key, string Value)> Settings { get; init; } = [];
 
     /// <summary>The source lines from which the resource was derived.</summary>
-    public IReadOnlyList<OriginalLine> Origins { get; init; } = [];
+    public IReadOnlyList<ImportSourceLine> SourceLines { get; init; } = [];
 
     /// <summary>Returns a copy of the resource with the given settings appended.</summary>
-    public ImportedResource With(params (string Key, string Value)[] settings) => this with { Settings = [.. Settings, .. settings] };
+    public ImportedResource WithSettings(params (string Key, string Value)[] settings) => this with { Settings = [.. Settings, .. settings] };
 }

@@ -6,7 +6,7 @@ namespace Membership.Cli.Import;
 internal static class StonithPlugins
 {
     /// <summary>The replacement agent for each plug-in, and the plug-in's parameter names in the order they appear on an ha.cf line.</summary>
-    private static readonly Dictionary<string, (string Agent, string Names)> Replacements = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, (string Agent, string Names)> ReplacementAgents = new(StringComparer.Ordinal)
     {
         ["external/ipmi"] = ("fence_ipmilan", "hostname ipaddr userid passwd interface"),
         ["ipmilan"] = ("fence_ipmilan", "hostname ipaddr port auth priv login password"),
@@ -37,45 +37,45 @@ internal static class StonithPlugins
 
     /// <summary>Returns the fence agent to use for a plug-in or agent, or null if it is not known to power off nodes.</summary>
     public static string? FindAgent(string type) =>
-        Replacements.TryGetValue(type, out var replacement) ? replacement.Agent : FenceAgents.CutsPower(type) ? Path.GetFileName(type) : null;
+        ReplacementAgents.TryGetValue(type, out var replacement) ? replacement.Agent : FenceAgents.CutsPower(type) ? Path.GetFileName(type) : null;
 
     /// <summary>Returns whether the type is a STONITH plug-in that has a replacement fence agent.</summary>
-    public static bool HasReplacement(string type) => Replacements.ContainsKey(type);
+    public static bool HasReplacement(string type) => ReplacementAgents.ContainsKey(type);
 
     /// <summary>Assigns parameter names to the positional values of an ha.cf line. The last parameter takes the rest of the line.</summary>
-    public static ForeignSettings NamePositionalValues(OriginalLine origin, string type, IReadOnlyList<string> values)
+    public static SourceSettings NamePositionalValues(ImportSourceLine origin, string type, IReadOnlyList<string> values)
     {
-        var names = Replacements[type].Names.Split(' ');
+        var names = ReplacementAgents[type].Names.Split(' ');
         string ValueAt(int index) => index == names.Length - 1 ? string.Join(' ', values.Skip(index)) : values[index];
-        return new ForeignSettings(names.Take(values.Count).Select((name, index) => new ForeignSetting(origin, name, ValueAt(index))));
+        return new SourceSettings(names.Take(values.Count).Select((name, index) => new SourceSetting(origin, name, ValueAt(index))));
     }
 
     /// <summary>Consumes the plug-in parameters that have an equivalent and returns them under the fence agent's parameter names.</summary>
-    public static List<(string Key, string Value)> TakeParameters(ForeignSettings settings, Action<NoteKind, string> report)
+    public static List<(string Key, string Value)> ConsumeAgentParameters(SourceSettings settings, Action<ImportNoteSeverity, string> report)
     {
         string? TakeIfOneOf(string name, params string[] values) =>
-            settings.TakeAll(each => each.Name == name && values.Contains(each.Value.ToLowerInvariant())) is [var first, ..]
+            settings.ConsumeAll(each => each.Name == name && values.Contains(each.Value.ToLowerInvariant())) is [var first, ..]
                 ? first.Value.ToLowerInvariant()
                 : null;
 
-        if (settings.Take("passwd_method") is not (null or "param"))
-            report(NoteKind.Mistake,
+        if (settings.Consume("passwd_method") is not (null or "param"))
+            report(ImportNoteSeverity.Mistake,
                 "with passwd_method, passwd may not contain the actual password; put the password in passwd and remove passwd_method");
-        if (settings.Take("outlet_config") is not (null or "none"))
-            report(NoteKind.Mistake, "outlet_config is not supported; replace it with pcmk_host_map=\"NODE:OUTLET;NODE:OUTLET\"");
+        if (settings.Consume("outlet_config") is not (null or "none"))
+            report(ImportNoteSeverity.Mistake, "outlet_config is not supported; replace it with pcmk_host_map=\"NODE:OUTLET;NODE:OUTLET\"");
         var privilege = TakeIfOneOf("priv", "callback", "user", "operator", "admin", "administrator");
         (string Key, string? Value)[] parameters =
         [
-            ("ip", settings.Take("ipaddr", "pduip", "ilo_hostname")),
-            ("ipport", settings.Take("port")),
+            ("ip", settings.Consume("ipaddr", "pduip", "ilo_hostname")),
+            ("ipport", settings.Consume("port")),
             ("auth", TakeIfOneOf("auth", "md5", "none", "straight")?.Replace("straight", "password", StringComparison.Ordinal)),
             ("privlvl", privilege == "admin" ? "administrator" : privilege),
-            ("username", settings.Take("userid", "login", "ilo_user")),
-            ("community", settings.Take("community")),
+            ("username", settings.Consume("userid", "login", "ilo_user")),
+            ("community", settings.Consume("community")),
             ("lanplus", TakeIfOneOf("interface", "lan", "lanplus") == "lanplus" ? "1" : null),
         ];
         if (parameters[0].Value is null)
-            report(NoteKind.Mistake, "the address of the device is missing; add it");
+            report(ImportNoteSeverity.Mistake, "the address of the device is missing; add it");
         return [.. parameters.Where(static each => each.Value is not null).Select(static each => (each.Key, each.Value!))]; // Null values were filtered out.
     }
 }

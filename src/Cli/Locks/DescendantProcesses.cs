@@ -58,16 +58,16 @@ internal static unsafe class DescendantProcesses
     {
         foreach (var process in EnumerateRunning())
         {
-            var descriptor = ProcessCalls.OpenProcess(process.Id);
+            var descriptor = ProcessCalls.OpenPidfd(process.Id);
             if (descriptor < 0) continue;
-            if (ProcessEntry.Read(process.Id)?.Key == process) ProcessCalls.Signal(descriptor, signal);
+            if (ProcessEntry.Read(process.Id)?.Key == process) ProcessCalls.SignalViaPidfd(descriptor, signal);
             _ = Libc.Close(descriptor);
         }
     }
 
     private static IEnumerable<ProcessKey> EnumerateRunning()
     {
-        var children = ProcessEntry.All().Where(static entry => !entry.IsZombie).ToLookup(static entry => entry.Parent, static entry => entry.Key);
+        var children = ProcessEntry.EnumerateAll().Where(static entry => !entry.IsZombie).ToLookup(static entry => entry.Parent, static entry => entry.Key);
         var pending = new Stack<int>([Environment.ProcessId]);
         while (pending.TryPop(out var parent))
         {

@@ -33,7 +33,7 @@ internal static class LockFormatter
     public static string FormatClient(LockPlace entry, Dictionary<uint, string> names) => $"{GetNodeName(entry.Node, names)}/{entry.Session}";
 
     /// <summary>Describes a deadlock: a cycle of clients that wait for each other.</summary>
-    public static string DescribeDeadlock(IReadOnlyList<Client.LockWait> cycle, Dictionary<uint, string> names) =>
+    public static string DescribeDeadlock(IReadOnlyList<Client.WaitForEdge> cycle, Dictionary<uint, string> names) =>
         $"possible deadlock: {string.Join(", ", cycle.Select(wait => $"{GetNodeName(wait.Waiter.Node, names)}/{wait.Waiter.Session} waits for {wait.Name} held by {GetNodeName(wait.Holder.Node, names)}/{wait.Holder.Session}"))}. "
         + "If each client holds and waits within the same task, this will not resolve by itself. Use mbr lock release to revoke one of the locks.";
 

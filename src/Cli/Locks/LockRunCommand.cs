@@ -8,7 +8,7 @@ namespace Membership.Cli.Locks;
 internal static class LockRunCommand
 {
     /// <summary>If acquiring the lock takes longer than this, the reason is printed, provided that a user is watching standard error.</summary>
-    private static readonly TimeSpan ExplainAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WaitExplanationDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
@@ -23,9 +23,9 @@ internal static class LockRunCommand
                 TimeSpan? timeout = parse.GetValue(wait) is null ? null : OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
                 var lockName = parse.GetRequiredValue(name);
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                using var guard = GuardConnection.Start(Path.Combine(host.ProgramDirectory, "mbr"));   // Start the guard first, so that it is ready when the lock is granted.
+                using var guard = CommandGuardConnection.Start(Path.Combine(host.ProgramDirectory, "mbr"));   // Start the guard first, so that it is ready when the lock is granted.
                 await using var held = await AcquireAsync(context, daemon, lockName, parse.GetValue(shared), timeout, cancellationToken);
-                using var locked = new LockedCommand(held, guard, host.Environment("MBR_KEEPER") is { Length: > 0 } keeper ? keeper : LockedCommand.DefaultKeeperSocket);
+                using var locked = new LockedCommand(held, guard, host.GetEnvironmentVariable("MBR_KEEPER") is { Length: > 0 } keeper ? keeper : LockedCommand.DefaultKeeperSocket);
                 return await locked.RunAsync(parse.GetRequiredValue(command), cancellationToken);
             });
     }
@@ -37,10 +37,10 @@ internal static class LockRunCommand
         using var timeoutSource = new CancellationTokenSource(timeout ?? Timeout.InfiniteTimeSpan, context.Host.Time);
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         var acquisition = isShared ? daemon.Locks.AcquireReaderAsync(name, linkedSource.Token) : daemon.Locks.AcquireAsync(name, linkedSource.Token);
-        _ = acquisition.MayBeAbandoned();   // The task is never awaited if printing the reason throws.
+        _ = acquisition.IgnoreFailureIfAbandoned();   // The task is never awaited if printing the reason throws.
         try
         {
-            if (context.Host.ErrorIsTerminal && await Task.WhenAny(acquisition, Task.Delay(ExplainAfter, context.Host.Time, linkedSource.Token)) != acquisition && !linkedSource.IsCancellationRequested)
+            if (context.Host.ErrorIsTerminal && await Task.WhenAny(acquisition, Task.Delay(WaitExplanationDelay, context.Host.Time, linkedSource.Token)) != acquisition && !linkedSource.IsCancellationRequested)
                 await context.Host.Error.WriteLineAsync($"mbr: waiting: {await DescribeWaitReasonAsync(context, daemon, name, cancellationToken)}");
             return await acquisition;
         }

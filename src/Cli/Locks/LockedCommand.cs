@@ -7,10 +7,10 @@ namespace Membership.Cli.Locks;
 /// <summary>Runs a command while a lock is held. The command and all its descendants are terminated before another client can acquire the lock.</summary>
 /// <remarks>
 /// This process keeps extending the command's deadline while the lock is held. Three parties independently kill the command when the deadline expires:
-/// <see cref="CommandGuard"/>, the keeper if it is available (<see cref="KeeperRegistration"/>), and this process if the guard has died.
+/// <see cref="LockedCommandGuard"/>, the keeper if it is available (<see cref="KeeperCommandRegistration"/>), and this process if the guard has died.
 /// </remarks>
 /// <param name="keeperSocket">The path of the keeper's socket.</param>
-internal sealed class LockedCommand(HeldLock held, GuardConnection guard, string keeperSocket) : IDisposable
+internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard, string keeperSocket) : IDisposable
 {
     /// <summary>The default socket on which a node's keeper accepts registrations of locked commands.</summary>
     public const string DefaultKeeperSocket = "/run/membership-keeper.commands";
@@ -27,11 +27,11 @@ internal sealed class LockedCommand(HeldLock held, GuardConnection guard, string
     private static readonly TimeSpan RenewalIntervalMax = TimeSpan.FromSeconds(1);
 
     /// <summary>The time after a termination request at which this process kills the command itself, because the guard has failed to do so.</summary>
-    private static readonly TimeSpan TerminationTimeout = CommandGuard.TerminationGracePeriod + CommandGuard.DescendantGracePeriod + TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TerminationTimeout = LockedCommandGuard.TerminationGracePeriod + LockedCommandGuard.DescendantGracePeriod + TimeSpan.FromSeconds(1);
 
     private readonly CommandDeadline _deadline = CommandDeadline.Create();
     private readonly ControlGroup? _group = CreateControlGroup();
-    private KeeperRegistration? _keeper;
+    private KeeperCommandRegistration? _keeper;
     private long _nextKeeperAttemptAt;
 
     /// <summary>Runs the command and returns its exit code, or 128 plus the signal number if a signal ended it.</summary>
@@ -41,15 +41,15 @@ internal sealed class LockedCommand(HeldLock held, GuardConnection guard, string
     public async Task<int> RunAsync(IReadOnlyList<string> command, CancellationToken stop)
     {
         DescendantProcesses.BecomeSubreaper();   // Adopt the guard's descendants if the guard is killed.
-        Renew();
-        guard.SendRequest(new GuardRequest(held.Name, held.FencingToken, _group?.Path, command), _deadline);
+        RenewDeadline();
+        guard.SendRequest(new GuardedCommandRequest(held.Name, held.FencingToken, _group?.Path, command), _deadline);
 
         // The read blocks while the command runs, so use a dedicated thread. With one CPU it would block the only pool thread, which renews the deadline.
         var ended = Task.Factory.StartNew(guard.ReadOutcome, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-            .MayBeAbandoned();
-        await RenewAsync(ended, stop);
+            .IgnoreFailureIfAbandoned();
+        await RunDeadlineRenewalLoopAsync(ended, stop);
         var outcome = ended.IsCompleted ? await ended : null;
-        if (outcome is null) await Task.Run(() => DescendantProcesses.TerminateAll(sendSigterm: false, static () => true, except: guard.ProcessId), CancellationToken.None);
+        if (outcome is null) await Task.Run(() => DescendantProcesses.TerminateAll(sendSigterm: false, static () => true, except: guard.GuardProcessId), CancellationToken.None);
         if (outcome?.StartError is { } startError) throw new CliException(ErrorCatalogue.CommandNotStarted, ("command", command[0]), ("detail", startError));
         if (held.IsLost || outcome is { DeadlineExpired: true }) throw new CliException(ErrorCatalogue.LockLost, ("lock", held.Name));
         return outcome?.ExitCode ?? KilledExitCode;
@@ -63,12 +63,12 @@ internal sealed class LockedCommand(HeldLock held, GuardConnection guard, string
     }
 
     /// <summary>Renews the deadline periodically. Returns when the command has exited or must be killed by this process.</summary>
-    private async Task RenewAsync(Task ended, CancellationToken stop)
+    private async Task RunDeadlineRenewalLoopAsync(Task ended, CancellationToken stop)
     {
         var killAt = long.MaxValue;
         while (!ended.IsCompleted && held.RemainingLease is var remaining && remaining > TimeSpan.Zero && CommandDeadline.TimeUntil(killAt) > TimeSpan.Zero)
         {
-            Renew();
+            RenewDeadline();
             if (stop.IsCancellationRequested && killAt == long.MaxValue)
             {
                 killAt = CommandDeadline.TimestampAfter(TerminationTimeout);
@@ -87,7 +87,7 @@ internal sealed class LockedCommand(HeldLock held, GuardConnection guard, string
         return ControlGroup.TryCreate(ControlGroupPrefix);
     }
 
-    private void Renew()
+    private void RenewDeadline()
     {
         var now = Stopwatch.GetTimestamp();   // Read the clock first, so that a stall between the two reads cannot extend the deadline.
         _deadline.Write(now + (long)(held.RemainingLease.TotalSeconds * Stopwatch.Frequency));
@@ -95,6 +95,6 @@ internal sealed class LockedCommand(HeldLock held, GuardConnection guard, string
         if (_group is null || _keeper is { IsClosed: false } || CommandDeadline.TimeUntil(_nextKeeperAttemptAt) > TimeSpan.Zero) return;
         _nextKeeperAttemptAt = CommandDeadline.TimestampAfter(RenewalIntervalMax);   // Limit retries, because a keeper that rejected the registration will reject it again.
         _keeper?.Dispose();
-        _keeper = KeeperRegistration.TryRegister(keeperSocket, _group, _deadline, guard.ListOpenSockets());
+        _keeper = KeeperCommandRegistration.TryRegister(keeperSocket, _group, _deadline, guard.ListOpenSockets());
     }
 }

@@ -9,7 +9,7 @@ internal static class ProblemCommands
     private static readonly TimeSpan HideDurationMax = TimeSpan.FromDays(30);
 
     /// <summary>Builds <c>problem list</c>.</summary>
-    public static Command List(CliHost host) =>
+    public static Command CreateListCommand(CliHost host) =>
         new Command("list", "List all problems with their IDs, and the impact of the next failure.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -26,7 +26,7 @@ internal static class ProblemCommands
         });
 
     /// <summary>Builds <c>problem hide</c>.</summary>
-    public static Command Hide(CliHost host)
+    public static Command CreateHideCommand(CliHost host)
     {
         var id = CreateIdArgument();
         var duration = new Option<string>("--for") { Description = "How long to hide the problem (0: stop hiding it).", HelpName = "DURATION", DefaultValueFactory = static _ => "8h" };
@@ -35,7 +35,7 @@ internal static class ProblemCommands
     }
 
     /// <summary>Builds <c>problem show</c>.</summary>
-    public static Command Show(CliHost host)
+    public static Command CreateShowCommand(CliHost host)
     {
         var id = CreateIdArgument();
         return new Command("show", "Stop hiding a problem.") { id }.WithDaemon(host, (context, parse, cancellationToken) =>
@@ -58,9 +58,9 @@ internal static class ProblemCommands
     private static Screen Draw(ProblemList problems, GetStatusResponse status, CliHost host)
     {
         var screen = new Screen(host.Terminal);
-        if (!problems.Visible.Any()) screen.AddLine(new Span($" {Symbols.ForTerminal(host.Terminal).Dot} "), new Span("no problems", TextStyle.Good), new Span(problems.All.Count > 0 ? " except hidden ones" : ""));
+        if (!problems.Visible.Any()) screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(host.Terminal).Dot} "), new StyledSpan("no problems", TextStyle.Good), new StyledSpan(problems.All.Count > 0 ? " except hidden ones" : ""));
         new ProblemFormatter(host.Time.GetLocalNow()).AddTo(screen, problems, showIds: true);
-        if (status.NextFailure.Length > 0) screen.AddLine(new Span($"   {status.NextFailure}"));
+        if (status.NextFailure.Length > 0) screen.AddLine(new StyledSpan($"   {status.NextFailure}"));
         return screen;
     }
 }

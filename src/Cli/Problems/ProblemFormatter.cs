@@ -20,9 +20,9 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
     {
         var visible = problems.Visible.ToList();
         foreach (var problem in visible.Take(max)) AddProblem(screen, problem, showIds);
-        if (visible.Count > max) screen.AddLine(new Span($"   {visible.Count - max} more: mbr problem list"));
+        if (visible.Count > max) screen.AddLine(new StyledSpan($"   {visible.Count - max} more: mbr problem list"));
         var hidden = problems.Hidden.Select(problem => $"{problem.Id} until {FormatHiddenUntil(problem)}").ToList();
-        if (hidden.Count > 0) screen.AddLine(new Span($"   hidden: {string.Join(", ", hidden)}", TextStyle.Dim));
+        if (hidden.Count > 0) screen.AddLine(new StyledSpan($"   hidden: {string.Join(", ", hidden)}", TextStyle.Dim));
     }
 
     /// <summary>Formats the time at which a hidden problem reappears, such as <c>14:05</c>. Includes the date unless it is today.</summary>
@@ -52,21 +52,21 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
 
     private static void AddProblem(Screen screen, Problem problem, bool showIds)
     {
-        var symbols = Symbols.ForTerminal(screen.Terminal);
+        var symbols = TerminalSymbols.ForTerminal(screen.Terminal);
         var (symbol, tone) = problem.Level switch
         {
             ProblemLevel.Note => (symbols.Dot, TextStyle.Normal),
             ProblemLevel.Warning => (symbols.Triangle, TextStyle.Warning),
             _ => (symbols.Cross, TextStyle.Bad),
         };
-        List<Span> line = [new($" {symbol} ", tone), new(problem.Text)];
-        if (problem.SinceMs > 0) line.AddRange([new(" "), new($"(for {Durations.FormatAge(problem.SinceMs)})", TextStyle.Dim, noWrap: true)]);
+        List<StyledSpan> line = [new($" {symbol} ", tone), new(problem.Text)];
+        if (problem.SinceMs > 0) line.AddRange([new(" "), new($"(for {DurationAndSizeText.FormatAge(problem.SinceMs)})", TextStyle.Dim, noWrap: true)]);
         if (showIds) line.AddRange([new("  "), new(problem.Id, TextStyle.Dim, noWrap: true)]);
         screen.AddLine(line);
 
         var (advice, command) = (problem.Next.TrimEnd('.'), FormatCommand(problem));
         if (problem.Level == ProblemLevel.Note && command.Length == 0 && !showIds) return;   // Keep the status short; mbr problem list shows the advice.
         if (advice.Length + command.Length > 0)
-            screen.AddLine(new Span($"   {symbols.Corner} next: {advice}"), new Span(advice.Length > 0 && command.Length > 0 ? $" {symbols.Separator} " : ""), new Span(command, noWrap: true));
+            screen.AddLine(new StyledSpan($"   {symbols.Corner} next: {advice}"), new StyledSpan(advice.Length > 0 && command.Length > 0 ? $" {symbols.Separator} " : ""), new StyledSpan(command, noWrap: true));
     }
 }

@@ -26,7 +26,7 @@ internal sealed class ProblemList
     public ProblemList ForResource(string name) => new([.. All.Where(problem => problem.About == name && GetKind(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself"))]);
 
     /// <summary>Returns the list without the problems of the given kind.</summary>
-    public ProblemList Without(string kind) => new([.. All.Where(problem => GetKind(problem) != kind)]);
+    public ProblemList WithoutKind(string kind) => new([.. All.Where(problem => GetKind(problem) != kind)]);
 
     // A daemon that supports the problem list always reports either a problem or the impact of the next failure.
     private static bool IsFromLegacyDaemon(GetStatusResponse status) => status.Problems.Count == 0 && status.NextFailure.Length == 0;

@@ -9,17 +9,17 @@ namespace Membership.Cli.Resources;
 internal static class NodeResourceCommands
 {
     /// <summary>Builds <c>node standby</c>.</summary>
-    public static Command Standby(CliHost host) => CreateChangeCommand(
+    public static Command CreateStandbyCommand(CliHost host) => CreateChangeCommand(
         host, "standby", "Move all resources off a node and keep them off until the node is set online again. The node remains a voting member.",
         static (resources, node, token) => resources.SetStandbyAsync(node, true, token), "is in standby");
 
     /// <summary>Builds <c>node online</c>.</summary>
-    public static Command Online(CliHost host) => CreateChangeCommand(
+    public static Command CreateOnlineCommand(CliHost host) => CreateChangeCommand(
         host, "online", "Take a node out of standby, so that it can run resources again.",
         static (resources, node, token) => resources.SetStandbyAsync(node, false, token), "is online");
 
     /// <summary>Builds <c>node confirm-down</c>.</summary>
-    public static Command ConfirmDown(CliHost host) => CreateChangeCommand(
+    public static Command CreateConfirmDownCommand(CliHost host) => CreateChangeCommand(
         host, "confirm-down", "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
         static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down");
 
@@ -31,8 +31,8 @@ internal static class NodeResourceCommands
         {
             var timeout = ResourceWaiter.ReadTimeout(parse, wait);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var before = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
-            var node = ResourceReader.FindNode(before, parse.GetRequiredValue(name)).Node;
+            var before = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+            var node = ResourceTableReader.FindNode(before, parse.GetRequiredValue(name)).Node;
             var after = await context.WithinTimeoutAsync("changing the node", token => change(daemon.Resources, node, token), cancellationToken);
             var moved = await new ResourceWaiter(context, daemon, timeout).WaitAsync(before, after, cancellationToken);
             var text = new ResourceFormatter(after);

@@ -8,11 +8,11 @@ namespace Membership.Cli.Resources;
 internal static class ResourceCommands
 {
     /// <summary>Builds <c>resource list</c>.</summary>
-    public static Command List(CliHost host) =>
+    public static Command CreateListCommand(CliHost host) =>
         new Command("list", "List all resources with their state, owner, operator overrides and failures.").WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
+            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
             var text = new ResourceFormatter(table);
             context.WriteResult(
                 json =>
@@ -30,14 +30,14 @@ internal static class ResourceCommands
         });
 
     /// <summary>Builds <c>resource show</c>.</summary>
-    public static Command Show(CliHost host)
+    public static Command CreateShowCommand(CliHost host)
     {
         var name = CreateNameArgument();
         return new Command("show", "Show where a resource runs, why, and on which nodes it has failed.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
-            var resource = ResourceReader.Find(table, parse.GetRequiredValue(name));
+            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+            var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name));
             var text = new ResourceFormatter(table);
             context.WriteResult(json => text.WriteFields(json, resource), () => text.Draw(resource, host.Terminal));
             return ExitCode.Ok;
@@ -45,37 +45,37 @@ internal static class ResourceCommands
     }
 
     /// <summary>Builds <c>resource move</c>.</summary>
-    public static Command Move(CliHost host)
+    public static Command CreateMoveCommand(CliHost host)
     {
         var node = new Argument<string?>("NODE") { Description = "Name or ID of the resource's new preferred node (default: discard earlier moves and use the best node according to the configuration).", Arity = ArgumentArity.ZeroOrOne };
         return CreateChangeCommand(
             host, "move", "Move a resource to a node, and wait until it runs there.", [node],
             async (resources, table, name, parse, token) =>
             {
-                var target = parse.GetValue(node) is { } nameOrId ? ResourceReader.FindNode(table, nameOrId).Node : 0;
-                return (await resources.MoveAsync(name, target, token), target == 0 ? ResourceGoal.Running : ResourceGoal.RunningOn(target));
+                var target = parse.GetValue(node) is { } nameOrId ? ResourceTableReader.FindNode(table, nameOrId).Node : 0;
+                return (await resources.MoveAsync(name, target, token), target == 0 ? ResourceWaitCondition.Running : ResourceWaitCondition.RunningOn(target));
             });
     }
 
     /// <summary>Builds <c>resource start</c>.</summary>
-    public static Command Start(CliHost host) => CreateChangeCommand(
+    public static Command CreateStartCommand(CliHost host) => CreateChangeCommand(
         host, "start", "Start a stopped resource, and wait until it is running.", [],
-        async (resources, _, name, _, token) => (await resources.StartAsync(name, token), ResourceGoal.Running));
+        async (resources, _, name, _, token) => (await resources.StartAsync(name, token), ResourceWaitCondition.Running));
 
     /// <summary>Builds <c>resource stop</c>.</summary>
-    public static Command Stop(CliHost host) => CreateChangeCommand(
+    public static Command CreateStopCommand(CliHost host) => CreateChangeCommand(
         host, "stop", "Stop a resource, and wait until it has stopped. It stays stopped until you start it.", [],
-        async (resources, _, name, _, token) => (await resources.StopAsync(name, token), ResourceGoal.Stopped));
+        async (resources, _, name, _, token) => (await resources.StopAsync(name, token), ResourceWaitCondition.Stopped));
 
     /// <summary>Builds <c>resource hold</c>.</summary>
-    public static Command Hold(CliHost host)
+    public static Command CreateHoldCommand(CliHost host)
     {
         var name = CreateNameArgument();
         return new Command("hold", "Stop managing a resource until it is released (maintenance mode). The cluster leaves it running or stopped as it is.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
-            var resourceName = ResourceReader.Find(table, parse.GetRequiredValue(name)).Name;
+            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+            var resourceName = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
             var change = await context.WithinTimeoutAsync("holding the resource", token => daemon.Resources.HoldAsync(resourceName, token), cancellationToken);
             var text = new ResourceFormatter(table);
             context.WriteResult(json => text.WriteFields(json, change.Resource), $"{resourceName} stays {text.FormatState(change.Resource)} until mbr resource release {resourceName}");
@@ -84,20 +84,20 @@ internal static class ResourceCommands
     }
 
     /// <summary>Builds <c>resource release</c>.</summary>
-    public static Command Release(CliHost host) => CreateChangeCommand(
+    public static Command CreateReleaseCommand(CliHost host) => CreateChangeCommand(
         host, "release", "Resume managing a resource after a hold.", [],
-        async (resources, _, name, _, token) => (await resources.ReleaseAsync(name, token), ResourceGoal.AsPlacedByCluster));
+        async (resources, _, name, _, token) => (await resources.ReleaseAsync(name, token), ResourceWaitCondition.AsPlacedByCluster));
 
     /// <summary>Builds <c>resource clear</c>.</summary>
-    public static Command Clear(CliHost host)
+    public static Command CreateClearCommand(CliHost host)
     {
         var node = new Option<string?>("--node") { Description = "Clear only the failures on this node (name or ID; default: all nodes).", HelpName = "NODE" };
         return CreateChangeCommand(
             host, "clear", "Clear a resource's failures so that the cluster retries it, and wait until it reaches its target state.", [node],
             async (resources, table, name, parse, token) =>
             {
-                var nodeId = parse.GetValue(node) is { } nameOrId ? ResourceReader.FindNode(table, nameOrId).Node : 0;
-                return (await resources.ClearAsync(name, nodeId, token), ResourceGoal.AsPlacedByCluster);
+                var nodeId = parse.GetValue(node) is { } nameOrId ? ResourceTableReader.FindNode(table, nameOrId).Node : 0;
+                return (await resources.ClearAsync(name, nodeId, token), ResourceWaitCondition.AsPlacedByCluster);
             });
     }
 
@@ -106,7 +106,7 @@ internal static class ResourceCommands
     // Builds a command that changes one resource and waits for the result. The callback returns the daemon's response and the target state.
     private static Command CreateChangeCommand(
         CliHost host, string commandName, string description, IReadOnlyList<Symbol> extraSymbols,
-        Func<ResourceClient, ResourceTable, string, ParseResult, CancellationToken, Task<(ActOnResourceResponse Change, ResourceGoal Goal)>> change)
+        Func<ResourceClient, ResourceTable, string, ParseResult, CancellationToken, Task<(ActOnResourceResponse Change, ResourceWaitCondition Goal)>> change)
     {
         var name = CreateNameArgument();
         var wait = ResourceWaiter.CreateWaitOption();
@@ -123,8 +123,8 @@ internal static class ResourceCommands
         {
             var timeout = ResourceWaiter.ReadTimeout(parse, wait);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
-            var resource = ResourceReader.Find(table, parse.GetRequiredValue(name)).Name;
+            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+            var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
             var (changed, goal) = await context.WithinTimeoutAsync("changing the resource", token => change(daemon.Resources, table, resource, parse, token), cancellationToken);
             var finalStatus = await new ResourceWaiter(context, daemon, timeout).WaitAsync(table, changed, goal, cancellationToken);
             var text = new ResourceFormatter(table);

@@ -43,12 +43,12 @@ internal sealed class ResourceFormatter(ResourceTable table)
     {
         var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER", "OPERATOR", "FAILURES");
         foreach (var resource in table.Resources)
-            rows.AddRow([.. CreateSummaryRow(resource), new Span(GetOperatorOverrides(resource) is [_, ..] overrides ? string.Join(", ", overrides) : "-"), FormatFailures(resource)]);
+            rows.AddRow([.. CreateSummaryRow(resource), new StyledSpan(GetOperatorOverrides(resource) is [_, ..] overrides ? string.Join(", ", overrides) : "-"), FormatFailures(resource)]);
         var screen = rows.ToScreen(terminal);
         if (table.Resources.Count == 0)
-            screen.AddLine(new Span($" {Symbols.ForTerminal(terminal).Bar} no resources: the active configuration has no `resources:` section"));
+            screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(terminal).Bar} no resources: the active configuration has no `resources:` section"));
         else if (!table.Quorate)
-            screen.AddLine(new Span($" {Symbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
+            screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
         AddNotes(screen);
         return screen;
     }
@@ -56,42 +56,42 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// <summary>Draws all details of one resource for <c>mbr resource show</c>.</summary>
     public Screen Draw(ResourceStatus resource, Terminal terminal)
     {
-        var bar = Symbols.ForTerminal(terminal).Bar;
+        var bar = TerminalSymbols.ForTerminal(terminal).Bar;
         var screen = new Screen(terminal);
         AddHeadline(screen, resource);
         if (resource.Reason.Length > 0)
-            screen.AddLine(new Span($" {bar} {resource.Reason.TrimEnd('.')}."));
+            screen.AddLine(new StyledSpan($" {bar} {resource.Reason.TrimEnd('.')}."));
         if (resource.Wanted != resource.Owner)
-            screen.AddLine(new Span($" {bar} it should run on {GetNodeName(resource.Wanted) ?? "no node"}."));
+            screen.AddLine(new StyledSpan($" {bar} it should run on {GetNodeName(resource.Wanted) ?? "no node"}."));
         foreach (var overrides in GetOperatorOverrides(resource))
-            screen.AddLine(new Span($" {bar} {overrides} by an operator."));
+            screen.AddLine(new StyledSpan($" {bar} {overrides} by an operator."));
         foreach (var failure in resource.Failures)
-            screen.AddLine(new Span($" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.", TextStyle.Warning));
-        screen.AddLine(new Span($" {bar} hold {FormatNumber(resource.Hold)} (fencing token)", TextStyle.Dim));
+            screen.AddLine(new StyledSpan($" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.", TextStyle.Warning));
+        screen.AddLine(new StyledSpan($" {bar} hold {FormatNumber(resource.Hold)} (fencing token)", TextStyle.Dim));
         return screen;
     }
 
     /// <summary>Draws the explanation of a resource's placement for <c>mbr why</c>.</summary>
     public Screen Draw(ExplainResourceResponse explanation, Terminal terminal)
     {
-        var symbols = Symbols.ForTerminal(terminal);
+        var symbols = TerminalSymbols.ForTerminal(terminal);
         var screen = new Screen(terminal);
         AddHeadline(screen, explanation.Resource);
-        screen.AddLine(new Span($" {symbols.Bar} {explanation.Decision.TrimEnd('.')}."));
+        screen.AddLine(new StyledSpan($" {symbols.Bar} {explanation.Decision.TrimEnd('.')}."));
         screen.AddLine();
-        var nameWidth = explanation.Nodes.Select(static node => new Span(node.Name).Width).DefaultIfEmpty().Max();
+        var nameWidth = explanation.Nodes.Select(static node => new StyledSpan(node.Name).Width).DefaultIfEmpty().Max();
         foreach (var node in explanation.Nodes) // Not a Table: a narrow terminal would drop the last column, which holds the reason.
         {
             var (word, tone) = node.Chosen ? ("chosen", TextStyle.Good) : node.Possible ? ("possible", TextStyle.Normal) : ("not possible", TextStyle.Warning);
-            var name = new Span(node.Name);
-            screen.AddLine(new Span(" "), name, new Span(new string(' ', nameWidth - name.Width + 2)), new Span(word.PadRight(14), tone), new Span(node.Reason));
+            var name = new StyledSpan(node.Name);
+            screen.AddLine(new StyledSpan(" "), name, new StyledSpan(new string(' ', nameWidth - name.Width + 2)), new StyledSpan(word.PadRight(14), tone), new StyledSpan(node.Reason));
         }
         if (explanation.Changes.Count == 0)
             return screen;
         screen.AddLine();
-        screen.AddLine(new Span(" what would change this placement:"));
+        screen.AddLine(new StyledSpan(" what would change this placement:"));
         foreach (var change in explanation.Changes)
-            screen.AddLine(new Span($" {symbols.Bar} {change}"));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {change}"));
         return screen;
     }
 
@@ -150,7 +150,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
     private static string FormatFailureCount(ResourceFailures failure) => failure.Count == 1 ? "failed once" : $"failed {FormatNumber(failure.Count)} times";
 
-    private static TextStyle GetTone(ResourceStatus resource) => resource.State switch
+    private static TextStyle GetTextStyle(ResourceStatus resource) => resource.State switch
     {
         ResourceState.Running => TextStyle.Good,
         ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown => TextStyle.Warning,
@@ -160,13 +160,13 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
     private void AddHeadline(Screen screen, ResourceStatus resource)
     {
-        var symbols = Symbols.ForTerminal(screen.Terminal);
+        var symbols = TerminalSymbols.ForTerminal(screen.Terminal);
         var symbol = IsDown(resource) ? symbols.Cross : resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown ? symbols.Triangle : symbols.Dot;
-        screen.AddLine(new Span($" {resource.Name} ({resource.Type})  "), new Span($"{symbol} {FormatState(resource)}", GetTone(resource)));
+        screen.AddLine(new StyledSpan($" {resource.Name} ({resource.Type})  "), new StyledSpan($"{symbol} {FormatState(resource)}", GetTextStyle(resource)));
     }
 
-    private Span[] CreateSummaryRow(ResourceStatus resource) =>
-        [new(resource.Name), new(resource.Type), new(EnumNames.Format(resource.State), GetTone(resource)), new(GetNodeName(resource.Owner) ?? "-")];
+    private StyledSpan[] CreateSummaryRow(ResourceStatus resource) =>
+        [new(resource.Name), new(resource.Type), new(EnumNames.Format(resource.State), GetTextStyle(resource)), new(GetNodeName(resource.Owner) ?? "-")];
 
     private List<string> GetOperatorOverrides(ResourceStatus resource)
     {
@@ -180,22 +180,22 @@ internal sealed class ResourceFormatter(ResourceTable table)
         return overrides;
     }
 
-    private Span FormatFailures(ResourceStatus resource) => resource.Failures.Count == 0
-        ? new Span("-")
-        : new Span(string.Join(", ", resource.Failures.Select(failure => $"{GetNodeName(failure.Node)}: {FormatNumber(failure.Count)}")), TextStyle.Warning);
+    private StyledSpan FormatFailures(ResourceStatus resource) => resource.Failures.Count == 0
+        ? new StyledSpan("-")
+        : new StyledSpan(string.Join(", ", resource.Failures.Select(failure => $"{GetNodeName(failure.Node)}: {FormatNumber(failure.Count)}")), TextStyle.Warning);
 
     // Describes resources that are down, nodes in standby, and nodes with a different resources section or no keeper.
     private void AddNotes(Screen screen)
     {
-        var symbols = Symbols.ForTerminal(screen.Terminal);
+        var symbols = TerminalSymbols.ForTerminal(screen.Terminal);
         var down = table.Resources.Where(IsDown).ToList();
         var standby = table.Nodes.Where(static node => node.Standby).ToList();
         foreach (var resource in down.Take(DescribedResourcesMax))
-            screen.AddLine(new Span($" {symbols.Bar} {Describe(resource)}."));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {Describe(resource)}."));
         if (down.Count > DescribedResourcesMax)
-            screen.AddLine(new Span($" {symbols.Bar} {down.Count - DescribedResourcesMax} more are not running."));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {down.Count - DescribedResourcesMax} more are not running."));
         foreach (var node in standby)
-            screen.AddLine(new Span($" {symbols.Bar} {node.Name} is in standby: it runs no resources."));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {node.Name} is in standby: it runs no resources."));
         var noMemberHasActiveSection = table.Nodes.Count(static node => node.SectionDiffers) > 1 && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
         AddNodeWarning(screen, static node => node.SectionDiffers, (names, has, _) =>
             $"{names} {has} {(noMemberHasActiveSection ? "different `resources:` sections" : "a `resources:` section that differs from the active one")}. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload");
@@ -203,7 +203,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
             $"{names} {has} no responding keeper and cannot start resources. On {location}: systemctl start membership-keeper");
         var next = down.Take(1).Select(static resource => $"mbr why {resource.Name}").Concat(standby.Take(1).Select(static node => $"mbr node online {node.Name}")).ToList();
         if (next.Count > 0)
-            screen.AddLine(new Span($" {symbols.Corner} next: {string.Join($" {symbols.Separator} ", next)}"));
+            screen.AddLine(new StyledSpan($" {symbols.Corner} next: {string.Join($" {symbols.Separator} ", next)}"));
     }
 
     private void AddNodeWarning(Screen screen, Func<ResourceNode, bool> isAffected, Func<string, string, string, string> formatWarning)
@@ -212,6 +212,6 @@ internal sealed class ResourceFormatter(ResourceTable table)
         if (names.Count == 0)
             return;
         var text = names.Count == 1 ? formatWarning(names[0], "has", "that node") : formatWarning(NameList.Format(names), "have", "those nodes");
-        screen.AddLine(new Span($" {Symbols.ForTerminal(screen.Terminal).Bar} {text}", TextStyle.Warning));
+        screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(screen.Terminal).Bar} {text}", TextStyle.Warning));
     }
 }

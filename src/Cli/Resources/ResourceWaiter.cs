@@ -30,7 +30,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     /// <param name="change">The daemon's response to the change.</param>
     /// <param name="goal">The target state. If the resource settles in another state, the error gives the reason.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<ResourceStatus> WaitAsync(ResourceTable before, ActOnResourceResponse change, ResourceGoal goal, CancellationToken cancellationToken)
+    public async Task<ResourceStatus> WaitAsync(ResourceTable before, ActOnResourceResponse change, ResourceWaitCondition goal, CancellationToken cancellationToken)
     {
         var after = new ResourceTable { Quorate = true, Era = change.Era, Place = change.Place, Resources = { change.Resource }, Nodes = { before.Nodes } };
         return (await WaitAsync(after, [change.Resource.Name], goal, cancellationToken))[0];
@@ -42,19 +42,19 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     {
         var earlier = before.Resources.ToDictionary(static resource => resource.Name, GetPlacement);
         var moved = after.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != GetPlacement(resource)).Select(static resource => resource.Name);
-        return WaitAsync(after, [.. moved], ResourceGoal.AsPlacedByCluster, cancellationToken);
+        return WaitAsync(after, [.. moved], ResourceWaitCondition.AsPlacedByCluster, cancellationToken);
 
         static (ResourceState, uint, uint) GetPlacement(ResourceStatus resource) => (resource.State, resource.Owner, resource.Wanted);
     }
 
-    private async Task<IReadOnlyList<ResourceStatus>> WaitAsync(ResourceTable table, IReadOnlyList<string> names, ResourceGoal goal, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<ResourceStatus>> WaitAsync(ResourceTable table, IReadOnlyList<string> names, ResourceWaitCondition goal, CancellationToken cancellationToken)
     {
         if (timeout > TimeSpan.Zero && names.Count > 0)
             table = await WaitUntilSettledAsync(table, names, cancellationToken);
-        var resources = names.Select(name => ResourceReader.Find(table, name)).ToList();
+        var resources = names.Select(name => ResourceTableReader.FindResource(table, name)).ToList();
         if (timeout > TimeSpan.Zero && resources.Find(resource => !goal.IsReached(resource)) is { } misplaced)
         {
-            var obstacle = goal.Node == 0 ? null : await FindObstacleAsync(misplaced.Name, goal.Node, cancellationToken);
+            var obstacle = goal.Node == 0 ? null : await FindPlacementBlockerAsync(misplaced.Name, goal.Node, cancellationToken);
             var detail = new ResourceFormatter(table).Describe(misplaced) + (obstacle is null ? "" : $"; {obstacle}");
             throw new CliException(ErrorCatalogue.ResourceTargetNotReached, ("resource", misplaced.Name), ("detail", detail));
         }
@@ -62,7 +62,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     }
 
     // Asks the daemon why the resource cannot run on the requested node, because its current status does not explain that.
-    private async Task<string?> FindObstacleAsync(string resource, uint node, CancellationToken cancellationToken)
+    private async Task<string?> FindPlacementBlockerAsync(string resource, uint node, CancellationToken cancellationToken)
     {
         var obstacle = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
         return obstacle.Nodes.FirstOrDefault(choice => choice.Node == node && !choice.Possible)?.Reason.TrimEnd('.');
@@ -79,16 +79,16 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
             while (!ReportProgress(table, names))
             {
                 var next = await tables.NextAsync();
-                if (ResourceProgress.IncludesChange(next, changed.Era, changed.Place)) // Ignore tables older than the change.
+                if (ResourceConvergence.IncludesChange(next, changed.Era, changed.Place)) // Ignore tables older than the change.
                     table = next;
             }
             return table;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            var unsettled = names.Select(name => ResourceReader.Find(table, name)).OrderBy(ResourceProgress.IsSettled).First();   // Without quorum, all of them may have settled.
+            var unsettled = names.Select(name => ResourceTableReader.FindResource(table, name)).OrderBy(ResourceConvergence.IsSettled).First();   // Without quorum, all of them may have settled.
             var detail = table.Quorate ? new ResourceFormatter(table).Describe(unsettled) : "this partition has no quorum";
-            throw new CliException(ErrorCatalogue.ResourceWaitTimedOut, ("resource", unsettled.Name), ("limit", Durations.Format(timeout)), ("detail", detail));
+            throw new CliException(ErrorCatalogue.ResourceWaitTimedOut, ("resource", unsettled.Name), ("limit", DurationAndSizeText.FormatDuration(timeout)), ("detail", detail));
         }
     }
 
@@ -96,14 +96,14 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     private bool ReportProgress(ResourceTable table, IReadOnlyList<string> names)
     {
         var text = new ResourceFormatter(table);
-        var resources = names.Select(name => ResourceReader.Find(table, name)).ToList();
-        foreach (var resource in resources.Where(static resource => !ResourceProgress.IsSettled(resource)))
+        var resources = names.Select(name => ResourceTableReader.FindResource(table, name)).ToList();
+        foreach (var resource in resources.Where(static resource => !ResourceConvergence.IsSettled(resource)))
         {
             var progress = text.Describe(resource);
-            if (context.Host.Terminal.IsLive && !context.Json && _lastProgress.GetValueOrDefault(resource.Name) != progress)
+            if (context.Host.Terminal.SupportsRedraw && !context.Json && _lastProgress.GetValueOrDefault(resource.Name) != progress)
                 context.Host.Out.WriteLine(Escape.ForTerminal(progress));
             _lastProgress[resource.Name] = progress;
         }
-        return table.Quorate && resources.TrueForAll(ResourceProgress.IsSettled);
+        return table.Quorate && resources.TrueForAll(ResourceConvergence.IsSettled);
     }
 }

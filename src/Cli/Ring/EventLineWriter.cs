@@ -9,19 +9,19 @@ namespace Membership.Cli.Ring;
 /// <remarks>The format and order of the JSON fields are fixed, because scripts and tests compare lines byte for byte. New fields go at the end of a line.</remarks>
 /// <param name="lines">The buffer that receives the lines.</param>
 /// <param name="json">Whether to write JSON instead of text.</param>
-internal abstract class EventLineWriter(LineBuffer lines, bool json)
+internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
 {
     /// <summary>The number of bytes of a payload's SHA-256 digest that are printed.</summary>
-    public const int ShaBytes = 8;
+    public const int DigestPrefixBytes = 8;
 
     /// <summary>The buffer that receives the lines.</summary>
-    protected LineBuffer Lines { get; } = lines;
+    protected OutputLineBuffer Lines { get; } = lines;
 
     /// <summary>Whether the output is JSON instead of text.</summary>
     protected bool IsJson { get; } = json;
 
     /// <summary>Whether message lines include the payload.</summary>
-    public bool WithPayload { get; init; }
+    public bool IncludesPayload { get; init; }
 
     /// <summary>Writes the final line of a stream that the daemon disconnected because the reader was too slow.</summary>
     /// <param name="cut">The disconnect notice, which contains the position to resume from.</param>
@@ -33,41 +33,41 @@ internal abstract class EventLineWriter(LineBuffer lines, bool json)
             Lines.AddTextLine($"-- disconnected (reader too slow); resume after {cut.Resume}");
             return;
         }
-        var line = Lines.BeginEvent("cut");
+        var line = Lines.BeginJsonEvent("cut");
         line.WriteNumber("resume", cut.Resume);
         if (incarnation.Length > 0)
             line.WriteString("boot", incarnation);
-        Lines.EndEvent();
+        Lines.EndJsonEvent();
     }
 
     /// <summary>Gets the leading bytes of a payload's digest. Uses the digest reported by the daemon if there is one, otherwise hashes the received payload.</summary>
     protected static void GetDigestPrefix(ReadOnlySpan<byte> reportedDigest, ByteString payload, Span<byte> digest)
     {
-        if (reportedDigest.Length >= ShaBytes)
+        if (reportedDigest.Length >= DigestPrefixBytes)
         {
-            reportedDigest[..ShaBytes].CopyTo(digest);
+            reportedDigest[..DigestPrefixBytes].CopyTo(digest);
             return;
         }
         Span<byte> sha = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(payload.Span, sha);
-        sha[..ShaBytes].CopyTo(digest);
+        sha[..DigestPrefixBytes].CopyTo(digest);
     }
 
     /// <summary>Writes a digest in hexadecimal without allocating a string.</summary>
     protected static void WriteDigest(Utf8JsonWriter line, ReadOnlySpan<byte> digest)
     {
-        Span<byte> digits = stackalloc byte[ShaBytes * 2];
+        Span<byte> digits = stackalloc byte[DigestPrefixBytes * 2];
         Convert.TryToHexStringLower(digest, digits, out _);
         line.WriteString("sha256", digits);
     }
 
     /// <summary>Formats the payload as the end of a text line. Returns an empty string unless payloads were requested.</summary>
-    protected string FormatPayload(ByteString payload) => WithPayload ? $"  {payload.ToStringUtf8()}" : "";
+    protected string FormatPayload(ByteString payload) => IncludesPayload ? $"  {payload.ToStringUtf8()}" : "";
 
     /// <summary>Writes the payload as the last JSON field if payloads were requested. Uses base64, because a payload can contain any bytes.</summary>
     protected void WritePayload(Utf8JsonWriter line, ByteString payload)
     {
-        if (WithPayload)
+        if (IncludesPayload)
             line.WriteBase64String("payload", payload.Span);
     }
 

@@ -41,7 +41,7 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
         FullMode = BoundedChannelFullMode.Wait,
     });
 
-    private long _failed;
+    private long _failedMessageCount;
     private string _firstFailure = "";
 
     private readonly record struct PendingMessage(int Size, ulong Sha, Func<Task<MulticastReceipt>> Receipt);
@@ -50,11 +50,11 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
     public async Task<int> RunAsync(PostMessage post, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var lines = new LineBuffer(context.Host.Output);
+        using var lines = new OutputLineBuffer(context.Host.OutputStream);
         var sending = SendAllAsync(post, stop.Token);
         try
         {
-            await ReceiveAllAsync(lines, stop.Token);
+            await PrintAllReceiptsAsync(lines, stop.Token);
             await sending;
         }
         finally
@@ -63,8 +63,8 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
             await stop.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        if (_failed > 0)
-            throw new CliException(ErrorCatalogue.SendFailed, ("failed", _failed), ("total", plan.Count), ("detail", _firstFailure));
+        if (_failedMessageCount > 0)
+            throw new CliException(ErrorCatalogue.SendFailed, ("failed", _failedMessageCount), ("total", plan.Count), ("detail", _firstFailure));
         return ExitCode.Ok;
     }
 
@@ -97,10 +97,10 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
             await Task.Delay(TimeSpan.FromSeconds(Math.Max(0.001, (number / plan.Rate) - elapsed)), context.Host.Time, cancellationToken);
     }
 
-    private async Task ReceiveAllAsync(LineBuffer lines, CancellationToken cancellationToken)
+    private async Task PrintAllReceiptsAsync(OutputLineBuffer lines, CancellationToken cancellationToken)
     {
         var writer = new RingEventWriter(lines, context.Json);
-        var sha = new byte[EventLineWriter.ShaBytes];
+        var sha = new byte[EventLineWriter.DigestPrefixBytes];
         while (await _outstanding.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_outstanding.Reader.TryRead(out var sent))
@@ -111,7 +111,7 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
                 var receipt = await context.WithinTimeoutAsync("waiting for a receipt", _ => pending, cancellationToken);
                 System.Buffers.Binary.BinaryPrimitives.WriteUInt64BigEndian(sha, sent.Sha);
                 writer.WriteReceipt(receipt, sent.Size, sha);
-                if (receipt.Failure is { } failure && _failed++ == 0)
+                if (receipt.Failure is { } failure && _failedMessageCount++ == 0)
                     _firstFailure = failure;
                 if (lines.IsFull)
                     await lines.FlushAsync(cancellationToken);

@@ -26,7 +26,7 @@ internal static class RingCommands
             var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var request = new SubscribeRequest { AfterPosition = parse.GetValue(after), ViewsOnly = parse.GetValue(views) };
-            return await new RingTail(context, daemon, limit) { WithPayload = parse.GetValue(payload) }.RunAsync(request, cancellationToken);
+            return await new RingEventWatcher(context, daemon, limit) { IncludesPayload = parse.GetValue(payload) }.RunAsync(request, cancellationToken);
         });
     }
 

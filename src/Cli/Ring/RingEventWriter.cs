@@ -6,7 +6,7 @@ namespace Membership.Cli.Ring;
 
 /// <summary>Formats the events of a ring subscription as output lines.</summary>
 /// <remarks>The daemon omits the ring id and incarnation ids when they have not changed, so this class caches their last values.</remarks>
-internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWriter(lines, json)
+internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : EventLineWriter(lines, json)
 {
     private readonly Dictionary<uint, string> _incarnations = [];
     private readonly Dictionary<uint, string> _names = [];
@@ -24,7 +24,7 @@ internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWr
             Lines.AddTextLine($"-- {ViewFormatter.FormatLine(view)}");
             return;
         }
-        var line = Lines.BeginEvent("view");
+        var line = Lines.BeginJsonEvent("view");
         line.WriteString("kind", view.Transitional ? "transitional" : "regular");
         line.WriteString("id", view.Id);
         line.WriteNumber("number", view.Number);
@@ -35,7 +35,7 @@ internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWr
         });
         line.WriteString("previous", view.Previous);
         line.WriteNumber("t_ns", view.TNs);
-        Lines.EndEvent();
+        Lines.EndJsonEvent();
     }
 
     /// <summary>Writes the line for a message delivered at <paramref name="tNs"/>.</summary>
@@ -47,16 +47,16 @@ internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWr
             _incarnations[message.Sender] = message.Boot;
 
         // A headers-only stream provides the size and digest instead of the payload.
-        Span<byte> sha = stackalloc byte[ShaBytes];
+        Span<byte> sha = stackalloc byte[DigestPrefixBytes];
         GetDigestPrefix(message.Sha256.Span, message.Payload, sha);
-        var size = message.Sha256.Length >= ShaBytes ? message.Size : (uint)message.Payload.Length;
+        var size = message.Sha256.Length >= DigestPrefixBytes ? message.Size : (uint)message.Payload.Length;
         if (!IsJson)
         {
             Lines.AddTextLine($"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  " +
                 $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
-        var line = Lines.BeginEvent("message");
+        var line = Lines.BeginJsonEvent("message");
         line.WriteString("ring_id", _ringId);
         line.WriteNumber("seq", message.Seq);
         line.WriteNumber("index", message.Index);
@@ -69,7 +69,7 @@ internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWr
         WriteDigest(line, sha);
         line.WriteNumber("t_ns", tNs);
         WritePayload(line, message.Payload);
-        Lines.EndEvent();
+        Lines.EndJsonEvent();
     }
 
     /// <summary>Writes the line for the receipt of a message that this client sent.</summary>
@@ -82,7 +82,7 @@ internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWr
                 : $"delivered as {receipt.RingId} {receipt.Seq}.{receipt.Index}  #{receipt.Counter}  {size} B  sha256 {Convert.ToHexStringLower(sha)}");
             return;
         }
-        var line = Lines.BeginEvent(receipt.Failure is null ? "sent" : "failed");
+        var line = Lines.BeginJsonEvent(receipt.Failure is null ? "sent" : "failed");
         line.WriteNumber("counter", receipt.Counter);
         if (receipt.Failure is { } failure)
         {
@@ -97,6 +97,6 @@ internal sealed class RingEventWriter(LineBuffer lines, bool json) : EventLineWr
             WriteDigest(line, sha);
         }
         line.WriteNumber("t_ns", receipt.DeliveredAtNs);
-        Lines.EndEvent();
+        Lines.EndJsonEvent();
     }
 }

@@ -11,7 +11,7 @@ internal sealed class CliHost
     public CliHost(Stream input, Stream output, Stream error)
     {
         Input = input;
-        Output = output;
+        OutputStream = output;
         Out = new StreamWriter(output, Utf8) { AutoFlush = true, NewLine = "\n" };
         Error = new StreamWriter(error, Utf8) { AutoFlush = true, NewLine = "\n" };
     }
@@ -20,7 +20,7 @@ internal sealed class CliHost
     public Stream Input { get; }
 
     /// <summary>Standard output as a byte stream, for bulk writes. <see cref="Out"/> flushes every write, so the two can be mixed.</summary>
-    public Stream Output { get; }
+    public Stream OutputStream { get; }
 
     /// <summary>Standard output as text.</summary>
     public TextWriter Out { get; }
@@ -38,13 +38,13 @@ internal sealed class CliHost
     public Terminal Terminal { get; init; } = Terminal.Plain;
 
     /// <summary>Reads one environment variable.</summary>
-    public Func<string, string?> Environment { get; init; } = static _ => null;
+    public Func<string, string?> GetEnvironmentVariable { get; init; } = static _ => null;
 
     /// <summary>The directory that contains mbr. The membershipd executable is searched for there.</summary>
     public string ProgramDirectory { get; init; } = AppContext.BaseDirectory;
 
     /// <summary>Inspects the local host, for details that imported configuration files do not specify.</summary>
-    public Func<LocalHost> InspectLocalHost { get; init; } = static () => LocalHost.Unknown;
+    public Func<LocalHostFacts> InspectLocalHost { get; init; } = static () => LocalHostFacts.Unknown;
 
     /// <summary>The clock used for timeouts and elapsed times.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -62,9 +62,9 @@ internal sealed class CliHost
             InputIsRedirected = Console.IsInputRedirected,
             ErrorIsTerminal = !Console.IsErrorRedirected,
             Terminal = Terminal.Detect(System.Environment.GetEnvironmentVariable),
-            Environment = System.Environment.GetEnvironmentVariable,
+            GetEnvironmentVariable = System.Environment.GetEnvironmentVariable,
             Connector = new DaemonConnector(System.Environment.GetEnvironmentVariable),
             HandlesSignals = true,
-            InspectLocalHost = LocalHost.Inspect,
+            InspectLocalHost = LocalHostFacts.Inspect,
         };
 }

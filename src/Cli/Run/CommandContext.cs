@@ -69,7 +69,7 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
     // Reconnection is disabled: a command fails when its connection breaks, and the caller decides whether to retry.
     private MembershipClientOptions CreateClientOptions(string socket)
     {
-        var address = RemoteProbe.IsRemote(socket) ? RemoteProbe.Parse(socket) : null;
+        var address = RemoteDaemonProbe.IsRemote(socket) ? RemoteDaemonProbe.Parse(socket) : null;
         return new MembershipClientOptions
         {
             Endpoint = address?.GetLeftPart(UriPartial.Authority) ?? socket,
@@ -88,12 +88,12 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         try
         {
-            return await call(linkedSource.Token).MayBeAbandoned().WaitAsync(linkedSource.Token);
+            return await call(linkedSource.Token).IgnoreFailureIfAbandoned().WaitAsync(linkedSource.Token);
         }
         catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new CliException(ErrorCatalogue.TimedOut,
-                ("socket", socket), ("timeout", Durations.Format(Timeout)), ("doing", operation));
+                ("socket", socket), ("timeout", DurationAndSizeText.FormatDuration(Timeout)), ("doing", operation));
         }
         catch (MembershipException failure)
         {

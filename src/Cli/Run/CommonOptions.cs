@@ -38,7 +38,7 @@ internal static class CommonOptions
         command.SetAction(async (parse, cancellationToken) =>
         {
             var socketOptionValue = parse.GetValue(socket);
-            var address = socketOptionValue ?? host.Environment("MBR_SOCKET");
+            var address = socketOptionValue ?? host.GetEnvironmentVariable("MBR_SOCKET");
             var responseTimeout = OptionValues.ParseDuration(parse, timeout, TimeSpan.FromMilliseconds(1), TimeoutMax);
             var context = new CommandContext(host, address is { Length: > 0 } ? address : DefaultSocket, responseTimeout, parse.GetValue(json))
             {

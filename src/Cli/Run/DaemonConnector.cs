@@ -22,7 +22,7 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
     {
         if (options.Tls is { } files)
         {
-            await RemoteProbe.CheckAsync(new Uri(options.Endpoint), files, cancellationToken);
+            await RemoteDaemonProbe.CheckAsync(new Uri(options.Endpoint), files, cancellationToken);
             return MembershipClient.Create(options);
         }
         var trusted = ReadTrustedUsers();
@@ -31,7 +31,7 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
         return MembershipClient.Create(options with { Endpoint = socket.StartsWith('/') ? socket : $"./{socket}", TrustedServerUsers = trusted });
     }
 
-    public int? GetListenerProcessId(string socket) => RemoteProbe.IsRemote(socket) ? null : SocketProbe.GetListenerProcessId(socket);
+    public int? GetListenerProcessId(string socket) => RemoteDaemonProbe.IsRemote(socket) ? null : SocketProbe.GetListenerProcessId(socket);
 
     private uint[] ReadTrustedUsers()
     {

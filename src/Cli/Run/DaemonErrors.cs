@@ -41,7 +41,7 @@ internal static class DaemonErrors
         StatusCode.PermissionDenied or StatusCode.Unauthenticated => ErrorCatalogue.PermissionDenied,
         StatusCode.NotFound or StatusCode.OutOfRange => ErrorCatalogue.NotFound,
         StatusCode.Unimplemented => ErrorCatalogue.Unsupported,
-        StatusCode.FailedPrecondition or StatusCode.InvalidArgument or StatusCode.DataLoss => ErrorCatalogue.WrongState,
+        StatusCode.FailedPrecondition or StatusCode.InvalidArgument or StatusCode.DataLoss => ErrorCatalogue.InvalidDaemonState,
         StatusCode.ResourceExhausted or StatusCode.Aborted => ErrorCatalogue.TemporarilyUnavailable,
         _ => ErrorCatalogue.DaemonFailed,
     };

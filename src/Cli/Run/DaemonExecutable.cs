@@ -15,7 +15,7 @@ internal static class DaemonExecutable
     /// <summary>Returns the path of membershipd. Tries <c>MBR_DAEMON</c>, then next to mbr, then the installed location, then the source tree's launcher.</summary>
     public static string Find(CliHost host)
     {
-        if (host.Environment("MBR_DAEMON") is { Length: > 0 } configuredPath)
+        if (host.GetEnvironmentVariable("MBR_DAEMON") is { Length: > 0 } configuredPath)
             return File.Exists(configuredPath) ? configuredPath : throw CreateNotFoundError([configuredPath]);
         List<string> candidates =
         [
@@ -30,7 +30,7 @@ internal static class DaemonExecutable
 
     /// <summary>Runs membershipd, forwards its output and returns its exit code.</summary>
     public static Task<int> RunAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken) =>
-        RunAsync(host, arguments, host.Output, host.Error, cancellationToken);
+        RunAsync(host, arguments, host.OutputStream, host.Error, cancellationToken);
 
     /// <summary>Runs membershipd and returns its standard output.</summary>
     public static async Task<byte[]> ReadAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken)

@@ -7,16 +7,16 @@ internal static partial class ErrorCatalogue
     public static IReadOnlyList<ErrorEntry> All => field ??=
     [
         InvalidCommandLine, NotADuration, NotASize, OutOfRange, ConflictingOptions, SocketPathTooLong, BadNodeList, NoPayload,
-        BadName, KeyIdTaken, NoSuchCode, NoSuchPage, NoSuchNode, BadGroupName, WrongNode, NoSuchResource, BadNode, NotConfirmed,
-        SocketMissing, ConnectionRefused, SocketDenied, NotASocket, NotADaemon, TimedOut, ConnectFailed, ConnectionLost, UntrustedSocketOwner,
-        TlsIncomplete, TlsFileUnusable, ServerUntrusted, CertificateRefused,
-        PermissionDenied, NotFound, Unsupported, WrongState, TemporarilyUnavailable, DaemonFailed, InvalidResponse, LeaveTimedOut,
-        ResourceWaitTimedOut, ResourceTargetNotReached, ResourcesUnsupported, ReloadTimedOut, InvalidConfiguration, ReloadsKeysOnly, ReloadRefused, GroupsNotMoved, LockLost, CommandNotStarted, LockNotHeld,
+        BadName, KeyIdTaken, UnknownErrorCode, NoSuchManPage, NoSuchNode, BadGroupName, ConnectedToWrongNode, NoSuchResource, BadNode, PowerOffNotConfirmed,
+        SocketMissing, ConnectionRefused, SocketPermissionDenied, NotASocket, NotADaemon, TimedOut, ConnectFailed, ConnectionLost, UntrustedSocketOwner,
+        TlsFilesMissing, TlsFileUnusable, ServerUntrusted, CertificateRefused,
+        PermissionDenied, NotFound, Unsupported, InvalidDaemonState, TemporarilyUnavailable, DaemonFailed, InvalidResponse, LeaveTimedOut,
+        ResourceWaitTimedOut, ResourceTargetNotReached, ResourcesUnsupported, ReloadTimedOut, InvalidConfiguration, DaemonReloadsKeysOnly, ReloadRefused, ResourceGroupsNotMoved, LockLost, CommandNotStarted, LockNotHeld,
         PowerWaitTimedOut, PowerStateNotReached, FenceDevicesUnresponsive, FencingUnsupported,
-        SlowReaderDisconnected, SendFailed, StreamEnded, Interrupted, GroupReaderDisconnected, GroupRefused,
-        FileExists, CannotWrite, CannotRead, BadKeyFile, OutputFailed, ImportFailed, CannotChange, ChangeRefused, FileChanged, AuthorityNotValid,
+        SlowReaderDisconnected, SendFailed, StreamEnded, Interrupted, GroupReaderDisconnected, GroupJoinRefused,
+        FileExists, CannotWriteFile, CannotReadFile, BadKeyFile, OutputFailed, ImportFailed, CannotEditConfiguration, ConfigurationEditRejected, FileChangedConcurrently, CaCertificateNotValid,
         DaemonExecutableMissing, DaemonExecutableFailed,
-        OrderBroken, NothingMeasured,
-        NoDemoPort, InternalError,
+        MessageOrderViolated, BenchmarkMeasuredNothing,
+        NoFreeDemoPort, InternalError,
     ];
 }

@@ -56,12 +56,12 @@ internal static partial class ErrorCatalogue
         "each key of a cluster needs a unique id from 1 to 255",
         "choose an unused id with --id, or omit the key file that is no longer needed");
 
-    public static readonly ErrorEntry NoSuchCode = new("MB1011", ExitCode.NotFound,
+    public static readonly ErrorEntry UnknownErrorCode = new("MB1011", ExitCode.NotFound,
         "unknown error code, log event or problem: {code}",
         "this version of mbr does not know it; error codes are MB plus four digits, log events are four digits, and problem ids are shown by mbr problem list",
         "list all errors with mbr explain; log events are listed in docs/operating/logs.md");
 
-    public static readonly ErrorEntry NoSuchPage = new("MB1012", ExitCode.NotFound,
+    public static readonly ErrorEntry NoSuchManPage = new("MB1012", ExitCode.NotFound,
         "manual page {page} not found",
         "there are pages for mbr, for each top-level command (mbr-quorum, mbr-status, ...) and for membershipd",
         "list them with mbr man --out DIR, or see mbr man mbr");
@@ -76,7 +76,7 @@ internal static partial class ErrorCatalogue
         "a group name has 1 to {maximum} bytes of UTF-8 and no control characters",
         "list the existing groups with mbr group list");
 
-    public static readonly ErrorEntry WrongNode = new("MB1015", ExitCode.Usage,
+    public static readonly ErrorEntry ConnectedToWrongNode = new("MB1015", ExitCode.Usage,
         "the daemon at {socket} belongs to {self}, not to {node}",
         "this request must be sent directly to the daemon of the target node",
         "run the command on {node}, or specify its socket with --at PATH");
@@ -91,7 +91,7 @@ internal static partial class ErrorCatalogue
         "each node needs one unique address for each link of the cluster",
         "for example, run mbr node add n4 10.0.0.4, or with two links mbr node add n4 10.0.0.4 192.168.1.4");
 
-    public static readonly ErrorEntry NotConfirmed = new("MB1018", ExitCode.Usage,
+    public static readonly ErrorEntry PowerOffNotConfirmed = new("MB1018", ExitCode.Usage,
         "{node} was not powered off: {problem}",
         "a power-off immediately kills everything still running on the node, so you must confirm by repeating its name",
         "run mbr fence off {node} in a terminal, or use mbr fence off {node} --yes {node} in a script");
@@ -106,7 +106,7 @@ internal static partial class ErrorCatalogue
         "the socket file exists but nothing is listening: the daemon exited without removing it, or is still starting",
         "check the daemon's state (systemctl status membershipd) and log (journalctl -u membershipd)");
 
-    public static readonly ErrorEntry SocketDenied = new("MB1203", ExitCode.Denied,
+    public static readonly ErrorEntry SocketPermissionDenied = new("MB1203", ExitCode.Denied,
         "cannot reach the daemon at {socket}: permission denied",
         "you are {user}; only users with a role can open the socket, and by default only root and the daemon's own user have one",
         "run the command as root, or ask for a role in api.roles of the configuration, which also grants access to the socket (docs/operating/security.md)");
@@ -141,10 +141,10 @@ internal static partial class ErrorCatalogue
         "anyone with write access to the socket's directory could be impersonating the daemon; no request was sent",
         "if the daemon is meant to run as that user, set MBR_DAEMON_UID to the numeric user ID");
 
-    public static readonly ErrorEntry TlsIncomplete = new("MB1210", ExitCode.Usage,
+    public static readonly ErrorEntry TlsFilesMissing = new("MB1210", ExitCode.Usage,
         "connecting to a remote daemon requires three TLS files; missing: {missing}",
         "mutual TLS needs a CA certificate, your client certificate and its private key",
-        $"pass {TlsOptions.AuthoritiesName}, {TlsOptions.CertificateName} and {TlsOptions.KeyName}, or set {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}");
+        $"pass {TlsOptions.CaOptionName}, {TlsOptions.CertificateOptionName} and {TlsOptions.KeyOptionName}, or set {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}");
 
     public static readonly ErrorEntry TlsFileUnusable = new("MB1211", ExitCode.InputOutput,
         "cannot use a certificate or key: {detail}",
@@ -176,7 +176,7 @@ internal static partial class ErrorCatalogue
         "the daemon is older than this mbr, or was started without the feature",
         "compare mbr version with the version in mbr node list");
 
-    public static readonly ErrorEntry WrongState = new("MB1304", ExitCode.BadData,
+    public static readonly ErrorEntry InvalidDaemonState = new("MB1304", ExitCode.BadData,
         "the daemon cannot perform this operation now: {detail}",
         "the daemon's current state does not allow the operation",
         "check its state with mbr status");
@@ -226,7 +226,7 @@ internal static partial class ErrorCatalogue
         "nothing was applied on any node; the cluster keeps its current configuration",
         "fix the file, copy it to all nodes, then run mbr config reload again");
 
-    public static readonly ErrorEntry ReloadsKeysOnly = new("MB1314", ExitCode.Failed,
+    public static readonly ErrorEntry DaemonReloadsKeysOnly = new("MB1314", ExitCode.Failed,
         "the daemon on {node} (version {version}) reloaded only keys and roles",
         "changing nodes, votes, quorum and timing without a restart requires a later version of membershipd",
         "upgrade membershipd on {node} and on every node that mbr node list shows with the same version, then run mbr config reload again");
@@ -236,7 +236,7 @@ internal static partial class ErrorCatalogue
         "a daemon reloads its keys only from the key file that it was started with",
         "restore key_file and run mbr config reload again, or do a rolling restart of membershipd on all nodes before making other changes");
 
-    public static readonly ErrorEntry GroupsNotMoved = new("MB1316", ExitCode.Failed,
+    public static readonly ErrorEntry ResourceGroupsNotMoved = new("MB1316", ExitCode.Failed,
         "could not move: {detail}",
         "no candidate node can run the listed resource groups now; any other groups were moved",
         "see mbr why {resource}, then run the command again");
@@ -301,7 +301,7 @@ internal static partial class ErrorCatalogue
         "events arrived faster than this command or the consumer of its output could process them",
         "speed up the consumer, or run the command again{from}");
 
-    public static readonly ErrorEntry GroupRefused = new("MB1506", ExitCode.TemporaryFailure,
+    public static readonly ErrorEntry GroupJoinRefused = new("MB1506", ExitCode.TemporaryFailure,
         "cannot join the group {group}: {detail}",
         "the daemon rejected the join for the reason above",
         "see mbr group list and mbr status, then try again");
@@ -311,12 +311,12 @@ internal static partial class ErrorCatalogue
         "overwriting a key or configuration file could disconnect a node from its cluster",
         "choose another name, or remove the file first if it is no longer used");
 
-    public static readonly ErrorEntry CannotWrite = new("MB1602", ExitCode.InputOutput,
+    public static readonly ErrorEntry CannotWriteFile = new("MB1602", ExitCode.InputOutput,
         "cannot write {file}: {detail}",
         "the write failed with the system error above",
         "check the path, its permissions and the free space");
 
-    public static readonly ErrorEntry CannotRead = new("MB1603", ExitCode.InputOutput,
+    public static readonly ErrorEntry CannotReadFile = new("MB1603", ExitCode.InputOutput,
         "cannot read {file}: {detail}",
         "the read failed with the system error above",
         "check the path and its permissions");
@@ -336,22 +336,22 @@ internal static partial class ErrorCatalogue
         "these lines cannot be converted without a decision from you",
         "fix the lines named above, or supply the values with --nodes, --address and --cluster");
 
-    public static readonly ErrorEntry CannotChange = new("MB1607", ExitCode.Configuration,
+    public static readonly ErrorEntry CannotEditConfiguration = new("MB1607", ExitCode.Configuration,
         "cannot edit {file}: {problem}",
         "mbr edits only the node list, and only in a valid configuration file; nothing was written",
         "run mbr config check {file}, or edit the node list by hand");
 
-    public static readonly ErrorEntry ChangeRefused = new("MB1608", ExitCode.Configuration,
+    public static readonly ErrorEntry ConfigurationEditRejected = new("MB1608", ExitCode.Configuration,
         "{file} was not changed, because the result would be invalid: {problem}",
         "the edited file did not pass the daemon's configuration check",
         "choose other values, or first fix the error above in {file}, then run the command again");
 
-    public static readonly ErrorEntry FileChanged = new("MB1609", ExitCode.TemporaryFailure,
+    public static readonly ErrorEntry FileChangedConcurrently = new("MB1609", ExitCode.TemporaryFailure,
         "{file} was modified concurrently and was not overwritten",
         "an editor or another command wrote the file while this command was running",
         "review the file, then run the command again");
 
-    public static readonly ErrorEntry AuthorityNotValid = new("MB1610", ExitCode.BadData,
+    public static readonly ErrorEntry CaCertificateNotValid = new("MB1610", ExitCode.BadData,
         "the CA certificate in {dir} is valid from {begin} to {end}, but this host's clock shows {now}",
         "a certificate is valid only while its CA certificate is valid",
         "correct the clock (timedatectl), or create a new CA in another directory with mbr ca init");
@@ -366,17 +366,17 @@ internal static partial class ErrorCatalogue
         "the file is not a program that this user can execute",
         "check its permissions, or specify another path with MBR_DAEMON=PATH");
 
-    public static readonly ErrorEntry OrderBroken = new("MB1801", ExitCode.Failed,
+    public static readonly ErrorEntry MessageOrderViolated = new("MB1801", ExitCode.Failed,
         "message ordering was violated: {detail}",
         "a daemon delivered one sender's messages out of order, twice, or with a gap",
         "this must never happen; save the logs of all daemons and report a bug");
 
-    public static readonly ErrorEntry NothingMeasured = new("MB1802", ExitCode.Failed,
+    public static readonly ErrorEntry BenchmarkMeasuredNothing = new("MB1802", ExitCode.Failed,
         "no messages were delivered during the {seconds} s measurement",
         "the ring is not delivering messages, or no sender is running",
         "see mbr status; with --receive-only, start senders elsewhere");
 
-    public static readonly ErrorEntry NoDemoPort = new("MB1901", ExitCode.InputOutput,
+    public static readonly ErrorEntry NoFreeDemoPort = new("MB1901", ExitCode.InputOutput,
         "no port is free on all addresses needed for a demo with {nodes} nodes (127.0.0.11 and up, 127.0.1.11 and up)",
         "loopback addresses other than 127.0.0.1 are not usable on this host, or other programs use every port that was tried",
         "see ss -lntu, or run with fewer --nodes");

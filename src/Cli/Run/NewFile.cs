@@ -34,7 +34,7 @@ internal static class NewFile
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new CliException(ErrorCatalogue.CannotWrite, error, ("file", file), ("detail", error.Message));
+            throw new CliException(ErrorCatalogue.CannotWriteFile, error, ("file", file), ("detail", error.Message));
         }
     }
 

@@ -11,17 +11,17 @@ internal static class OptionValues
     public static TimeSpan ParseDuration(ParseResult parse, Option<string> option, TimeSpan minimum, TimeSpan maximum)
     {
         var text = parse.GetRequiredValue(option);
-        if (!Durations.TryParse(text, out var duration))
+        if (!DurationAndSizeText.TryParseDuration(text, out var duration))
             throw new CliException(ErrorCatalogue.NotADuration, ("option", option.Name), ("value", text));
         if (duration < minimum || duration > maximum)
-            throw OutOfRange(option.Name, text, Durations.Format(minimum), Durations.Format(maximum));
+            throw OutOfRange(option.Name, text, DurationAndSizeText.FormatDuration(minimum), DurationAndSizeText.FormatDuration(maximum));
         return duration;
     }
 
     /// <summary>Parses a size in bytes and checks that it is within the limits.</summary>
     public static int ParseSize(string option, string text, int minimum, int maximum)
     {
-        if (!Durations.TryParseSize(text, out var bytes))
+        if (!DurationAndSizeText.TryParseSize(text, out var bytes))
             throw new CliException(ErrorCatalogue.NotASize, ("option", option), ("value", text));
         if (bytes < minimum || bytes > maximum)
             throw OutOfRange(option, text, FormatNumber(minimum), FormatNumber(maximum));

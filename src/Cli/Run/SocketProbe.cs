@@ -17,7 +17,7 @@ internal static class SocketProbe
     private const byte SettingsFrame = 4;
 
     /// <summary>The first bytes that an HTTP/2 client sends (RFC 9113, 3.4): the connection preface and an empty SETTINGS frame. The server replies with its own SETTINGS.</summary>
-    public static readonly byte[] Preface = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, SettingsFrame, 0, 0, 0, 0, 0];
+    public static readonly byte[] Http2ClientPreface = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, SettingsFrame, 0, 0, 0, 0, 0];
 
     /// <summary>Checks that an HTTP/2 server accepts connections at the path. Otherwise throws an error that names the cause.</summary>
     public static async Task ConnectAsync(string path, string user, CancellationToken cancellationToken)
@@ -30,7 +30,7 @@ internal static class SocketProbe
         }
         catch (SocketException error)
         {
-            throw Translate(error, path, user);
+            throw TranslateSocketError(error, path, user);
         }
         await VerifyHttp2Async(socket, path, cancellationToken);
     }
@@ -50,7 +50,7 @@ internal static class SocketProbe
         var length = 0;
         try
         {
-            await socket.SendAsync(Preface, cancellationToken);
+            await socket.SendAsync(Http2ClientPreface, cancellationToken);
             while (length < response.Length && await socket.ReceiveAsync(response.AsMemory(length), cancellationToken) is > 0 and var received)
                 length += received;
         }
@@ -71,12 +71,12 @@ internal static class SocketProbe
             throw new CliException(ErrorCatalogue.SocketPathTooLong, ("socket", path), ("length", length), ("maximum", PathBytesMax));
         if (Directory.Exists(path))
             throw CreateNotASocketError(path, "a directory");
-        if (new FileInfo(path) is { Exists: true } file && file.LinkTarget is null && IsRegular(file))
+        if (new FileInfo(path) is { Exists: true } file && file.LinkTarget is null && IsRegularFile(file))
             throw CreateNotASocketError(path, "a regular file");
     }
 
     // .NET reports the Normal attribute for regular files and sockets alike. A socket always has length zero and cannot be opened for reading.
-    private static bool IsRegular(FileInfo file)
+    private static bool IsRegularFile(FileInfo file)
     {
         if (file.Length > 0)
             return true;
@@ -94,10 +94,10 @@ internal static class SocketProbe
     private static CliException CreateNotASocketError(string path, string kind) => new(ErrorCatalogue.NotASocket,
         ("socket", path), ("kind", kind), ("default", CommonOptions.DefaultSocket));
 
-    private static CliException Translate(SocketException error, string path, string user) => error.SocketErrorCode switch
+    private static CliException TranslateSocketError(SocketException error, string path, string user) => error.SocketErrorCode switch
     {
         SocketError.ConnectionRefused => new CliException(ErrorCatalogue.ConnectionRefused, error, ("socket", path)),
-        SocketError.AccessDenied => new CliException(ErrorCatalogue.SocketDenied, error, ("socket", path), ("user", user)),
+        SocketError.AccessDenied => new CliException(ErrorCatalogue.SocketPermissionDenied, error, ("socket", path), ("user", user)),
         _ when !File.Exists(path) => new CliException(ErrorCatalogue.SocketMissing, error, ("socket", path)),
         _ => new CliException(ErrorCatalogue.ConnectFailed, error, ("socket", path), ("detail", error.Message)),
     };

@@ -7,22 +7,22 @@ namespace Membership.Cli.Run;
 internal sealed class TlsOptions
 {
     /// <summary>The name of the option for the CA certificates.</summary>
-    public const string AuthoritiesName = "--tls-ca";
+    public const string CaOptionName = "--tls-ca";
 
     /// <summary>The name of the option for the client certificate.</summary>
-    public const string CertificateName = "--tls-cert";
+    public const string CertificateOptionName = "--tls-cert";
 
     /// <summary>The name of the option for the client certificate's private key.</summary>
-    public const string KeyName = "--tls-key";
+    public const string KeyOptionName = "--tls-key";
 
-    private readonly Option<string?> _authorities = new(AuthoritiesName)
+    private readonly Option<string?> _authorities = new(CaOptionName)
     {
         Description = $"PEM file of the CA certificates used to verify a remote daemon (or {TlsFiles.AuthoritiesVariable}).",
         HelpName = "FILE",
     };
 
-    private readonly Option<string?> _certificate = new(CertificateName) { Description = $"PEM file of your client certificate for a remote daemon (or {TlsFiles.CertificateVariable}).", HelpName = "FILE" };
-    private readonly Option<string?> _key = new(KeyName) { Description = $"PEM file of the client certificate's private key (or {TlsFiles.KeyVariable}).", HelpName = "FILE" };
+    private readonly Option<string?> _certificate = new(CertificateOptionName) { Description = $"PEM file of your client certificate for a remote daemon (or {TlsFiles.CertificateVariable}).", HelpName = "FILE" };
+    private readonly Option<string?> _key = new(KeyOptionName) { Description = $"PEM file of the client certificate's private key (or {TlsFiles.KeyVariable}).", HelpName = "FILE" };
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
@@ -34,9 +34,9 @@ internal sealed class TlsOptions
 
     /// <summary>Reads the TLS paths from the options and the environment. Missing paths are allowed here, because only remote connections need them.</summary>
     public OptionalTlsFiles Read(CliHost host, ParseResult parse) => new(
-        FirstNonEmpty(parse.GetValue(_authorities), host.Environment(TlsFiles.AuthoritiesVariable)),
-        FirstNonEmpty(parse.GetValue(_certificate), host.Environment(TlsFiles.CertificateVariable)),
-        FirstNonEmpty(parse.GetValue(_key), host.Environment(TlsFiles.KeyVariable)));
+        FirstNonEmpty(parse.GetValue(_authorities), host.GetEnvironmentVariable(TlsFiles.AuthoritiesVariable)),
+        FirstNonEmpty(parse.GetValue(_certificate), host.GetEnvironmentVariable(TlsFiles.CertificateVariable)),
+        FirstNonEmpty(parse.GetValue(_key), host.GetEnvironmentVariable(TlsFiles.KeyVariable)));
 
     private static string? FirstNonEmpty(string? option, string? variable) => option is { Length: > 0 } ? option : variable is { Length: > 0 } ? variable : null;
 }
@@ -48,7 +48,7 @@ internal sealed record OptionalTlsFiles(string? Authorities, string? Certificate
     public TlsFiles Require()
     {
         if (this is { Authorities: { } authorities, Certificate: { } certificate, Key: { } key }) return new TlsFiles { Authorities = authorities, Certificate = certificate, Key = key };
-        (string Option, string? File)[] files = [(TlsOptions.AuthoritiesName, Authorities), (TlsOptions.CertificateName, Certificate), (TlsOptions.KeyName, Key)];
-        throw new CliException(ErrorCatalogue.TlsIncomplete, ("missing", string.Join(", ", files.Where(static file => file.File is null).Select(static file => file.Option))));
+        (string Option, string? File)[] files = [(TlsOptions.CaOptionName, Authorities), (TlsOptions.CertificateOptionName, Certificate), (TlsOptions.KeyOptionName, Key)];
+        throw new CliException(ErrorCatalogue.TlsFilesMissing, ("missing", string.Join(", ", files.Where(static file => file.File is null).Select(static file => file.Option))));
     }
 }

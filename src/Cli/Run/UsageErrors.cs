@@ -50,5 +50,5 @@ internal static class UsageErrors
     }
 
     private static string Suggest(string word, IReadOnlyList<string> known) =>
-        NearestKey.Find(word, known) is { } nearest ? $"Did you mean {nearest}?" : $"Valid choices: {string.Join(", ", known)}";
+        SpellingSuggester.FindClosest(word, known) is { } nearest ? $"Did you mean {nearest}?" : $"Valid choices: {string.Join(", ", known)}";
 }

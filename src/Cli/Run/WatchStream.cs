@@ -71,7 +71,7 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     }
 
     /// <summary>Passes each item to <paramref name="write"/> until it returns true or the operator interrupts. Flushes the lines whenever the buffer is full or the stream is idle.</summary>
-    public async Task WriteToAsync(LineBuffer lines, Func<T, bool> write, CancellationToken cancellationToken)
+    public async Task WriteToAsync(OutputLineBuffer lines, Func<T, bool> write, CancellationToken cancellationToken)
     {
         try
         {

@@ -3,7 +3,7 @@ using Membership.V1;
 namespace Membership.Cli.Status;
 
 /// <summary>Whether one node receives packets from another, as far as the queried daemon knows.</summary>
-internal enum Reception
+internal enum PacketReceptionState
 {
     /// <summary>No report from the receiving node is available.</summary>
     Unknown,
@@ -19,7 +19,7 @@ internal enum Reception
 /// <param name="Receiver">The node that receives nothing from the other.</param>
 /// <param name="Sender">The node whose packets are lost, although it receives the other's packets.</param>
 /// <param name="Links">The affected links, or empty if the queried daemon does not know them.</param>
-internal sealed record OneWayPair(NodeStatus Receiver, NodeStatus Sender, IReadOnlyList<string> Links);
+internal sealed record OneWayConnectivity(NodeStatus Receiver, NodeStatus Sender, IReadOnlyList<string> Links);
 
 /// <summary>The connectivity matrix of the cluster. The local node's row and column come from its own links, and the other cells from the peers' reports.</summary>
 /// <remarks>Each node reports the peers it has two-way contact with. If only one node of a pair reports contact, the pair is treated as one-way.</remarks>
@@ -38,14 +38,14 @@ internal sealed class ConnectivityMatrix
     public IReadOnlyList<NodeStatus> Nodes { get; }
 
     /// <summary>Returns whether <paramref name="receiver"/> receives packets from <paramref name="sender"/>.</summary>
-    public Reception GetReception(NodeStatus receiver, NodeStatus sender)
+    public PacketReceptionState GetReception(NodeStatus receiver, NodeStatus sender)
     {
         if (receiver.Node == _status.Node)
             return ToReception(sender.Links.Any(static link => link.Hears));
         if (sender.Node == _status.Node && receiver.State != NodeState.Unreachable)
             return ToReception(receiver.Links.Any(static link => link.HeardByPeer));
         if (receiver.State == NodeState.Unreachable || receiver.Hears.Count == 0)
-            return Reception.Unknown;
+            return PacketReceptionState.Unknown;
         return ToReception(receiver.Hears.Contains(sender.Node));
     }
 
@@ -63,9 +63,9 @@ internal sealed class ConnectivityMatrix
     }
 
     /// <summary>Finds every node pair with one-way connectivity, and every one-way link of the local node.</summary>
-    public IReadOnlyList<OneWayPair> FindOneWayPairs()
+    public IReadOnlyList<OneWayConnectivity> FindOneWayPairs()
     {
-        var found = new List<OneWayPair>();
+        var found = new List<OneWayConnectivity>();
         foreach (var receiver in Nodes)
             foreach (var sender in Nodes)
                 if (receiver.Node != sender.Node && FindOneWayPair(receiver, sender) is { } oneWay)
@@ -73,7 +73,7 @@ internal sealed class ConnectivityMatrix
         return found;
     }
 
-    private OneWayPair? FindOneWayPair(NodeStatus receiver, NodeStatus sender)
+    private OneWayConnectivity? FindOneWayPair(NodeStatus receiver, NodeStatus sender)
     {
         if (receiver.Node == _status.Node || sender.Node == _status.Node)
         {
@@ -81,10 +81,10 @@ internal sealed class ConnectivityMatrix
             var links = (selfIsReceiver ? sender : receiver).Links
                 .Where(link => link.State == LinkState.OneWay && (selfIsReceiver ? !link.Hears && link.HeardByPeer : link.Hears && !link.HeardByPeer))
                 .Select(static link => link.Name).ToList();
-            return links.Count > 0 ? new OneWayPair(receiver, sender, links) : null;
+            return links.Count > 0 ? new OneWayConnectivity(receiver, sender, links) : null;
         }
-        return GetReception(receiver, sender) == Reception.No && GetReception(sender, receiver) == Reception.Yes ? new OneWayPair(receiver, sender, []) : null;
+        return GetReception(receiver, sender) == PacketReceptionState.No && GetReception(sender, receiver) == PacketReceptionState.Yes ? new OneWayConnectivity(receiver, sender, []) : null;
     }
 
-    private static Reception ToReception(bool isReceiving) => isReceiving ? Reception.Yes : Reception.No;
+    private static PacketReceptionState ToReception(bool isReceiving) => isReceiving ? PacketReceptionState.Yes : PacketReceptionState.No;
 }

@@ -15,12 +15,12 @@ internal static class LinkListCommand
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
             context.WriteResult(
-                json => WriteJson(json, status, new StatusJson(context.Socket)),
+                json => WriteJson(json, status, new StatusJsonWriter(context.Socket)),
                 () => CreateTable(status, new StatusScreen(context.Socket, host.Terminal)).ToScreen(host.Terminal));
             return ExitCode.Ok;
         });
 
-    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, StatusJson links) =>
+    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, StatusJsonWriter links) =>
         json.WriteObjects("links", status.Nodes.SelectMany(static node => node.Links.Select(link => (Peer: node, Link: link))), each =>
         {
             json.WriteNumber("node", status.Node);
@@ -35,16 +35,16 @@ internal static class LinkListCommand
         foreach (var node in status.Nodes)
             foreach (var link in node.Links)
                 table.AddRow(
-                    new Span(node.Name),
-                    new Span(link.Name),
+                    new StyledSpan(node.Name),
+                    new StyledSpan(link.Name),
                     cells.CreateLinkCell(link),
-                    new Span(link.Loss.ToString("0.0 %", CultureInfo.InvariantCulture), link.Loss > 0 ? TextStyle.Warning : TextStyle.Normal),
-                    YesNo(link.Hears),
-                    YesNo(link.HeardByPeer),
-                    new Span(link.LastHeardMs < 0 ? "never" : $"{Durations.FormatAge(link.LastHeardMs)} ago"),
-                    new Span(link.DatagramBytes > 0 ? $"{link.DatagramBytes} B" : "-"));
+                    new StyledSpan(link.Loss.ToString("0.0 %", CultureInfo.InvariantCulture), link.Loss > 0 ? TextStyle.Warning : TextStyle.Normal),
+                    FormatYesNo(link.Hears),
+                    FormatYesNo(link.HeardByPeer),
+                    new StyledSpan(link.LastHeardMs < 0 ? "never" : $"{DurationAndSizeText.FormatAge(link.LastHeardMs)} ago"),
+                    new StyledSpan(link.DatagramBytes > 0 ? $"{link.DatagramBytes} B" : "-"));
         return table;
     }
 
-    private static Span YesNo(bool value) => value ? new Span("yes", TextStyle.Good) : new Span("no", TextStyle.Bad);
+    private static StyledSpan FormatYesNo(bool value) => value ? new StyledSpan("yes", TextStyle.Good) : new StyledSpan("no", TextStyle.Bad);
 }

@@ -45,45 +45,45 @@ internal static class LinkMatrixCommand
 
     private static Screen Draw(GetStatusResponse status, ConnectivityMatrix matrix, Terminal terminal)
     {
-        var symbols = Symbols.ForTerminal(terminal);
+        var symbols = TerminalSymbols.ForTerminal(terminal);
         var table = new Table(["hears", .. matrix.Nodes.Select(static node => node.Name)]);
         foreach (var receiver in matrix.Nodes)
-            table.AddRow([new Span(receiver.Name), .. matrix.Nodes.Select(sender => CreateCell(status, matrix, receiver, sender, symbols))]);
+            table.AddRow([new StyledSpan(receiver.Name), .. matrix.Nodes.Select(sender => CreateCell(status, matrix, receiver, sender, symbols))]);
 
         var screen = table.ToScreen(terminal);
         foreach (var oneWay in matrix.FindOneWayPairs())
-            screen.AddLine(new Span($" {symbols.Triangle} one-way: {DescribeOneWayPair(oneWay)}. The usual cause is a firewall or a wrong port.", TextStyle.Warning));
+            screen.AddLine(new StyledSpan($" {symbols.Triangle} one-way: {DescribeOneWayPair(oneWay)}. The usual cause is a firewall or a wrong port.", TextStyle.Warning));
         return screen;
     }
 
-    private static Span CreateCell(GetStatusResponse status, ConnectivityMatrix matrix, NodeStatus receiver, NodeStatus sender, Symbols symbols)
+    private static StyledSpan CreateCell(GetStatusResponse status, ConnectivityMatrix matrix, NodeStatus receiver, NodeStatus sender, TerminalSymbols symbols)
     {
         if (receiver.Node == sender.Node)
-            return new Span("-");
+            return new StyledSpan("-");
         return matrix.GetReception(receiver, sender) switch
         {
-            Reception.Yes => new Span(matrix.RoundTripUs(receiver, sender) is { } us ? StatusScreen.FormatMilliseconds(us) : "yes", TextStyle.Good),
-            Reception.No => new Span(symbols.Cross + (receiver.Node == status.Node ? FormatSilenceDuration(sender) : ""), TextStyle.Bad),
-            _ => new Span("?", TextStyle.Dim),
+            PacketReceptionState.Yes => new StyledSpan(matrix.RoundTripUs(receiver, sender) is { } us ? StatusScreen.FormatMilliseconds(us) : "yes", TextStyle.Good),
+            PacketReceptionState.No => new StyledSpan(symbols.Cross + (receiver.Node == status.Node ? FormatSilenceDuration(sender) : ""), TextStyle.Bad),
+            _ => new StyledSpan("?", TextStyle.Dim),
         };
     }
 
     private static string FormatSilenceDuration(NodeStatus peer)
     {
         var lastReceivedMs = ConnectivityMatrix.GetSilentLinks(peer).Where(static link => link.LastHeardMs >= 0).Select(static link => link.LastHeardMs).ToList();
-        return lastReceivedMs.Count > 0 ? Durations.FormatAge(lastReceivedMs.Min()) : "";
+        return lastReceivedMs.Count > 0 ? DurationAndSizeText.FormatAge(lastReceivedMs.Min()) : "";
     }
 
-    private static string DescribeOneWayPair(OneWayPair oneWay)
+    private static string DescribeOneWayPair(OneWayConnectivity oneWay)
     {
         var links = oneWay.Links.Count > 0 ? $" (link {string.Join(", ", oneWay.Links)})" : "";
         return $"{oneWay.Receiver.Name} receives nothing from {oneWay.Sender.Name}, but {oneWay.Sender.Name} receives packets from {oneWay.Receiver.Name}{links}";
     }
 
-    private static string FormatReception(Reception reception) => reception switch
+    private static string FormatReception(PacketReceptionState reception) => reception switch
     {
-        Reception.Yes => "yes",
-        Reception.No => "no",
+        PacketReceptionState.Yes => "yes",
+        PacketReceptionState.No => "no",
         _ => "unknown",
     };
 }

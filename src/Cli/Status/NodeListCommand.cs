@@ -12,7 +12,7 @@ internal static class NodeListCommand
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
             context.WriteResult(
-                json => new StatusJson(context.Socket).WriteNodes(json, status.Nodes),
+                json => new StatusJsonWriter(context.Socket).WriteNodes(json, status.Nodes),
                 () => new StatusScreen(context.Socket, host.Terminal).CreateNodeTable(status, status.Nodes).ToScreen(host.Terminal));
             return ExitCode.Ok;
         });

@@ -27,36 +27,36 @@ internal static class QuorumFormatter
     public static Screen Draw(ExclusiveTime time, Terminal terminal)
     {
         var quorum = time.Quorum;
-        var symbols = Symbols.ForTerminal(terminal);
+        var symbols = TerminalSymbols.ForTerminal(terminal);
         var screen = new Screen(terminal);
         var view = quorum.View is { } current ? $"   view {current.Number} ({current.Id})" : "   no view yet";
         screen.AddTruncatedLine(
-            [new Span(quorum.Quorate ? $" {symbols.Dot} QUORATE" : $" {symbols.Cross} NOT QUORATE", quorum.Quorate ? TextStyle.Good : TextStyle.Bad)],
-            [new Span($"   {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded})")],
-            [new Span($"   mode {quorum.Mode}")],
-            [new Span(view)],
-            [new Span($"   epoch {quorum.Epoch}")]);
+            [new StyledSpan(quorum.Quorate ? $" {symbols.Dot} QUORATE" : $" {symbols.Cross} NOT QUORATE", quorum.Quorate ? TextStyle.Good : TextStyle.Bad)],
+            [new StyledSpan($"   {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded})")],
+            [new StyledSpan($"   mode {quorum.Mode}")],
+            [new StyledSpan(view)],
+            [new StyledSpan($"   epoch {quorum.Epoch}")]);
         if (quorum.Reason.Length > 0)
-            screen.AddLine(new Span($" {symbols.Bar} {quorum.Reason}"));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {quorum.Reason}"));
         if (quorum.QuorateUntilNs != 0 || (quorum.Quorate && quorum.Flags.Contains("two-node")))
-            screen.AddLine(new Span($" {symbols.Bar} {DescribeExclusivity(quorum, time.Left, time.BeginsIn)}"));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {DescribeExclusivity(quorum, time.Left, time.BeginsIn)}"));
         if (quorum.Synchronizing)
-            screen.AddLine(new Span($" {symbols.Bar} still waiting for the quorum reports of this view's members."));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} still waiting for the quorum reports of this view's members."));
         if (quorum.Flags.Count > 0)
-            screen.AddLine(new Span($" {symbols.Bar} active flags: {string.Join(", ", quorum.Flags)}"));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} active flags: {string.Join(", ", quorum.Flags)}"));
         if (quorum.Witness is { } witness)
-            screen.AddLine(new Span($" {symbols.Bar} {DescribeWitness(witness)}", witness.Granted ? TextStyle.Normal : TextStyle.Warning));
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {DescribeWitness(witness)}", witness.Granted ? TextStyle.Normal : TextStyle.Warning));
         if (!quorum.Quorate)
-            screen.AddLine(new Span($" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix {symbols.Separator} {SuggestFix(quorum)}"));
+            screen.AddLine(new StyledSpan($" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix {symbols.Separator} {SuggestFix(quorum)}"));
         screen.AddLine();
 
         var table = new Table("NODE", "ID", "VOTES", "PRESENT");
         foreach (var member in quorum.Members)
             table.AddRow(
-                new Span(member.Name),
-                new Span(member.Node.ToString(CultureInfo.InvariantCulture)),
-                new Span(member.Votes.ToString(CultureInfo.InvariantCulture)),
-                member.Present ? new Span("yes", TextStyle.Good) : new Span("no", TextStyle.Bad));
+                new StyledSpan(member.Name),
+                new StyledSpan(member.Node.ToString(CultureInfo.InvariantCulture)),
+                new StyledSpan(member.Votes.ToString(CultureInfo.InvariantCulture)),
+                member.Present ? new StyledSpan("yes", TextStyle.Good) : new StyledSpan("no", TextStyle.Bad));
         table.WriteTo(screen);
         return screen;
     }
@@ -106,11 +106,11 @@ internal static class QuorumFormatter
         json.WriteArray("rules_await", quorum.RulesAwait, json.WriteNumberValue);
     }
 
-    private static string FormatDuration(TimeSpan time) => Durations.FormatAge((long)time.TotalMilliseconds);
+    private static string FormatDuration(TimeSpan time) => DurationAndSizeText.FormatAge((long)time.TotalMilliseconds);
 
     private static string DescribeWitness(WitnessState witness)
     {
-        var state = !witness.Connected ? "not connected" : witness.Granted ? $"granted for {Durations.FormatAge(witness.LeaseMs)}" : "not granted";
+        var state = !witness.Connected ? "not connected" : witness.Granted ? $"granted for {DurationAndSizeText.FormatAge(witness.LeaseMs)}" : "not granted";
         var reason = witness.Reason.Length > 0 ? $": {witness.Reason}" : "";
         return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) {state}{reason}";
     }

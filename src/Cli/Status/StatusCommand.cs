@@ -35,10 +35,10 @@ internal static class StatusCommand
         var (status, resources) = await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
-            return (await daemon.GetStatusAsync(token), await ResourceReader.ReadOrEmptyAsync(daemon, token));
+            return (await daemon.GetStatusAsync(token), await ResourceTableReader.ReadOrEmptyAsync(daemon, token));
         }, cancellationToken);
         context.WriteResult(
-            json => new StatusJson(context.Socket).Write(json, status, resources),
+            json => new StatusJsonWriter(context.Socket).Write(json, status, resources),
             () => new StatusScreen(context.Socket, context.Host.Terminal).Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
         return status.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
     }
@@ -49,13 +49,13 @@ internal static class StatusCommand
         var problems = new ProblemChangeTracker();
         var quorate = false;
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        await using var changes = new StatusEvents(context, daemon, cancellationToken);
-        var quit = context.Host.Terminal.IsLive && !context.Host.InputIsRedirected && !context.Json
-            ? WaitForQuitKeyAsync(ConsoleKeys.Read(), cancellationToken).MayBeAbandoned()   // Closing the input also ends the watch.
+        await using var changes = new StatusEventStream(context, daemon, cancellationToken);
+        var quit = context.Host.Terminal.SupportsRedraw && !context.Host.InputIsRedirected && !context.Json
+            ? WaitForQuitKeyAsync(ConsoleKeyReader.StartReading(), cancellationToken).IgnoreFailureIfAbandoned()   // Closing the input also ends the watch.
             : Task.Delay(Timeout.InfiniteTimeSpan, context.Host.Time, cancellationToken);
         try
         {
-            for (var next = changes.NextAsync().MayBeAbandoned(); ;)
+            for (var next = changes.NextAsync().IgnoreFailureIfAbandoned(); ;)
             {
                 var arrived = await Task.WhenAny(next, quit, Task.Delay(RefreshInterval, context.Host.Time, cancellationToken)) == next;
                 if (quit.IsCompleted)
@@ -63,7 +63,7 @@ internal static class StatusCommand
                 if (arrived)
                 {
                     AddRecentEvent(events, await next);
-                    next = changes.NextAsync().MayBeAbandoned();
+                    next = changes.NextAsync().IgnoreFailureIfAbandoned();
                 }
                 cancellationToken.ThrowIfCancellationRequested();
                 quorate = await RedrawAsync(context, daemon, events, problems, arrived || !context.Json, cancellationToken);
@@ -92,20 +92,20 @@ internal static class StatusCommand
         var changes = problems.Update(ProblemList.FromStatus(status));
         if (!forceRedraw && changes.Count == 0) return status.Quorate;
         foreach (var line in changes) AddRecentEvent(events, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
-        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
+        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
         var terminal = context.Host.Terminal;
-        if (terminal.IsLive && !context.Json)
+        if (terminal.SupportsRedraw && !context.Json)
         {
             terminal = terminal.WithCurrentSize();
             await context.Host.Out.WriteAsync("\e[H\e[2J\e[3J");
         }
-        context.WriteResult(json => new StatusJson(context.Socket).Write(json, status, resources), () =>
+        context.WriteResult(json => new StatusJsonWriter(context.Socket).Write(json, status, resources), () =>
         {
             var screen = new StatusScreen(context.Socket, terminal).Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow());
             screen.AddLine();
             var keys = new Screen(terminal);
-            if (terminal.IsLive) keys.AddLine(new Span(" q quit", TextStyle.Dim));
-            screen.AddMostRecent(events.Select(static line => (IReadOnlyList<Span>)[new Span($" {line}", TextStyle.Dim)]), reservedRows: keys.Height);
+            if (terminal.SupportsRedraw) keys.AddLine(new StyledSpan(" q quit", TextStyle.Dim));
+            screen.AddMostRecentLines(events.Select(static line => (IReadOnlyList<StyledSpan>)[new StyledSpan($" {line}", TextStyle.Dim)]), reservedRows: keys.Height);
             screen.Append(keys);
             return screen;
         });

@@ -10,17 +10,17 @@ namespace Membership.Cli.Status;
 /// <param name="terminal">The display capabilities of the output.</param>
 internal sealed class StatusScreen(string socket, Terminal terminal)
 {
-    private readonly Symbols _symbols = Symbols.ForTerminal(terminal);
+    private readonly TerminalSymbols _symbols = TerminalSymbols.ForTerminal(terminal);
 
     /// <summary>Draws <paramref name="status"/>, which was read <paramref name="age"/> before <paramref name="now"/>.</summary>
     public Screen Draw(GetStatusResponse status, ResourceTable resources, TimeSpan age, DateTimeOffset now)
     {
         var screen = new Screen(terminal);
         AddHeadline(screen, status, age);
-        if (status.NextFailure.Length > 0) screen.AddLine(new Span($"   {status.NextFailure}"));
+        if (status.NextFailure.Length > 0) screen.AddLine(new StyledSpan($"   {status.NextFailure}"));
         new ProblemFormatter(now).AddTo(screen, ProblemList.FromStatus(status), ProblemFormatter.ShownMax);
         if (status.FaultInjection && !status.Problems.Any(static problem => ProblemList.GetKind(problem) == "fault-injection"))   // Older daemons do not report this as a problem.
-            screen.AddLine(new Span($" {_symbols.Bar} this daemon runs with --allow-fault-injection: not for production.", TextStyle.Warning));
+            screen.AddLine(new StyledSpan($" {_symbols.Bar} this daemon runs with --allow-fault-injection: not for production.", TextStyle.Warning));
         screen.AddLine();
         CreateNodeTable(status, status.Nodes).WriteTo(screen);
         new ResourceFormatter(resources).AddSummary(screen, showNotes: status.NextFailure.Length == 0);
@@ -39,11 +39,11 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
     }
 
     /// <summary>Formats a link's state as a table cell, such as <c>up 0.2ms</c>, <c>down 14s</c> or <c>one-way</c>.</summary>
-    public Span CreateLinkCell(LinkStatus link) => EnumNames.Format(link.State, socket) switch
+    public StyledSpan CreateLinkCell(LinkStatus link) => EnumNames.Format(link.State, socket) switch
     {
-        "up" => new Span(link.RttUs > 0 ? $"up {FormatMilliseconds(link.RttUs)}ms" : "up", TextStyle.Good),
-        "down" => new Span(link.LastHeardMs < 0 ? "down" : $"down {Durations.FormatAge(link.LastHeardMs)}", TextStyle.Bad),
-        var oneWay => new Span(oneWay, TextStyle.Warning),
+        "up" => new StyledSpan(link.RttUs > 0 ? $"up {FormatMilliseconds(link.RttUs)}ms" : "up", TextStyle.Good),
+        "down" => new StyledSpan(link.LastHeardMs < 0 ? "down" : $"down {DurationAndSizeText.FormatAge(link.LastHeardMs)}", TextStyle.Bad),
+        var oneWay => new StyledSpan(oneWay, TextStyle.Warning),
     };
 
     /// <summary>Formats a round-trip time in milliseconds with one decimal place, or two below 0.1 ms.</summary>
@@ -51,7 +51,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         (microseconds / 1000.0).ToString(microseconds < 100 ? "0.00" : "0.0", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a node's state as a table cell.</summary>
-    public Span CreateStateCell(NodeState state) => new(EnumNames.Format(state, socket), state switch
+    public StyledSpan CreateStateCell(NodeState state) => new(EnumNames.Format(state, socket), state switch
     {
         NodeState.Member => TextStyle.Good,
         NodeState.HeldOut => TextStyle.Warning,
@@ -70,31 +70,31 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         };
         var quorum = $"{(status.Quorate ? "quorate " : "")}{status.Votes}/{status.VotesExpected} votes (need {status.VotesNeeded})";
         var view = status.View is { } current
-            ? $"view {current.Number} ({current.Id}) for {Durations.FormatAge(status.ViewSinceMs)}"
+            ? $"view {current.Number} ({current.Id}) for {DurationAndSizeText.FormatAge(status.ViewSinceMs)}"
             : "no view yet";
         screen.AddTruncatedLine(
-            [new Span($" {status.Cluster}  "), new Span($"{symbol} {label}", tone)],
-            [new Span($"   {quorum}")],
-            [new Span($"   {view}")],
-            [new Span($"   as of {Durations.FormatAge((long)age.TotalMilliseconds)} ago, via {status.NodeName}", TextStyle.Dim)]);
+            [new StyledSpan($" {status.Cluster}  "), new StyledSpan($"{symbol} {label}", tone)],
+            [new StyledSpan($"   {quorum}")],
+            [new StyledSpan($"   {view}")],
+            [new StyledSpan($"   as of {DurationAndSizeText.FormatAge((long)age.TotalMilliseconds)} ago, via {status.NodeName}", TextStyle.Dim)]);
     }
 
-    private List<Span> CreateNodeRow(GetStatusResponse status, NodeStatus node, List<string> links)
+    private List<StyledSpan> CreateNodeRow(GetStatusResponse status, NodeStatus node, List<string> links)
     {
         var isSelf = node.Node == status.Node;
-        var row = new List<Span>
+        var row = new List<StyledSpan>
         {
             new(isSelf ? $"{node.Name} *" : node.Name),
             CreateStateCell(node.State),
-            new(Durations.FormatAge(node.SinceMs)),
+            new(DurationAndSizeText.FormatAge(node.SinceMs)),
             new(FormatInteger((long)node.Votes)),
             new(node.Version.Length > 0 ? node.Version : "-"),
         };
         foreach (var name in links)
-            row.Add(node.Links.FirstOrDefault(link => link.Name == name) is { } link ? CreateLinkCell(link) : new Span("-"));
-        row.Add(new Span(isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? FormatInteger(rotation / 1000) : "-"));   // A node knows only its own token rotation time.
-        row.Add(new Span(node.State == NodeState.Member ? FormatInteger(node.Groups) : "-"));
-        row.Add(new Span(isSelf ? "this node" : ""));
+            row.Add(node.Links.FirstOrDefault(link => link.Name == name) is { } link ? CreateLinkCell(link) : new StyledSpan("-"));
+        row.Add(new StyledSpan(isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? FormatInteger(rotation / 1000) : "-"));   // A node knows only its own token rotation time.
+        row.Add(new StyledSpan(node.State == NodeState.Member ? FormatInteger(node.Groups) : "-"));
+        row.Add(new StyledSpan(isSelf ? "this node" : ""));
         return row;
     }
 }

@@ -8,7 +8,7 @@ namespace Membership.Cli.Status;
 internal static class VersionCommand
 {
     /// <summary>The version of mbr, without build metadata.</summary>
-    public static string Current { get; } =
+    public static string CurrentVersion { get; } =
         typeof(VersionCommand).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0.0.0";
 
     /// <summary>Builds <c>mbr version</c>.</summary>
@@ -18,16 +18,16 @@ internal static class VersionCommand
         var command = new Command("version", "Show the version of mbr.") { json };
         command.SetAction(parse =>
         {
-            host.Out.WriteLine(parse.GetValue(json) ? JsonText.FormatObject(Write) : $"mbr {Current} (.NET {Environment.Version})");
+            host.Out.WriteLine(parse.GetValue(json) ? JsonText.FormatObject(WriteVersionJson) : $"mbr {CurrentVersion} (.NET {Environment.Version})");
             return ExitCode.Ok;
         });
         return command;
     }
 
-    private static void Write(Utf8JsonWriter writer)
+    private static void WriteVersionJson(Utf8JsonWriter writer)
     {
         writer.WriteString("name", "mbr");
-        writer.WriteString("version", Current);
+        writer.WriteString("version", CurrentVersion);
         writer.WriteString("runtime", $".NET {Environment.Version}");
         writer.WriteString("contract", "membership.v1");
     }

@@ -8,7 +8,7 @@ namespace Membership.Cli.Status;
 internal static class ViewListCommand
 {
     /// <summary>The largest value that <c>--count</c> accepts.</summary>
-    public const int CountMax = 100_000;
+    public const int CountOptionMax = 100_000;
 
     /// <summary>Builds <c>mbr view list</c>.</summary>
     public static Command Create(CliHost host)
@@ -16,10 +16,10 @@ internal static class ViewListCommand
         var count = new Option<int>("--count") { Description = "The maximum number of views to list.", HelpName = "N", DefaultValueFactory = static _ => 20 };
         return new Command("list", "List the recent membership views that this daemon retains, oldest first.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var limit = OptionValues.RequireInRange(parse, count, 1, CountMax);
+            var limit = OptionValues.RequireInRange(parse, count, 1, CountOptionMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            var views = status.View is null ? [] : await ReadAsync(context, daemon, status.View, limit, cancellationToken);
+            var views = status.View is null ? [] : await ReadRecentViewsAsync(context, daemon, status.View, limit, cancellationToken);
             context.WriteResult(json => json.WriteObjects("views", views, view => ViewFormatter.WriteFields(json, view)), () => CreateTable(views, status).ToScreen(host.Terminal));
             return ExitCode.Ok;
         });
@@ -27,7 +27,7 @@ internal static class ViewListCommand
 
     // Watching after revision 0 returns the current view, so the oldest view that can be requested is revision 2. If the requested
     // views are no longer retained, the daemon returns NOT_FOUND or OUT_OF_RANGE, and only the current view is listed.
-    private static async Task<List<View>> ReadAsync(
+    private static async Task<List<View>> ReadRecentViewsAsync(
         CommandContext context, MembershipClient daemon, View current, int limit, CancellationToken cancellationToken)
     {
         if (current.Revision <= 2 || limit == 1)
@@ -35,7 +35,7 @@ internal static class ViewListCommand
         var after = Math.Max(1, current.Revision - Math.Min((ulong)limit, current.Revision - 1));
         try
         {
-            return await context.WithinTimeoutAsync("reading the views", token => CollectAsync(daemon, after, current.Revision, token), cancellationToken);
+            return await context.WithinTimeoutAsync("reading the views", token => CollectViewsAsync(daemon, after, current.Revision, token), cancellationToken);
         }
         catch (CliException notRetained) when (notRetained.Entry == ErrorCatalogue.NotFound)
         {
@@ -43,7 +43,7 @@ internal static class ViewListCommand
         }
     }
 
-    private static async Task<List<View>> CollectAsync(MembershipClient daemon, ulong after, ulong last, CancellationToken cancellationToken)
+    private static async Task<List<View>> CollectViewsAsync(MembershipClient daemon, ulong after, ulong last, CancellationToken cancellationToken)
     {
         var views = new List<View>();
         await foreach (var view in daemon.WatchViewsAsync(after, cancellationToken))
@@ -60,13 +60,13 @@ internal static class ViewListCommand
         var table = new Table("VIEW", "ID", "KIND", "AGE", "MEMBERS", "JOINED", "LEFT");
         foreach (var view in views)
             table.AddRow(
-                new Span(view.Number.ToString(System.Globalization.CultureInfo.InvariantCulture)),
-                new Span(view.Id),
-                new Span(view.Transitional ? "transitional" : "regular"),
-                new Span(Durations.FormatAge((status.TNs - view.TNs) / 1_000_000)),
-                new Span(ViewFormatter.FormatMembers(view.Members)),
-                new Span(ViewFormatter.FormatMembers(view.Joined)),
-                new Span(ViewFormatter.FormatMembers(view.Left)));
+                new StyledSpan(view.Number.ToString(System.Globalization.CultureInfo.InvariantCulture)),
+                new StyledSpan(view.Id),
+                new StyledSpan(view.Transitional ? "transitional" : "regular"),
+                new StyledSpan(DurationAndSizeText.FormatAge((status.TNs - view.TNs) / 1_000_000)),
+                new StyledSpan(ViewFormatter.FormatMembers(view.Members)),
+                new StyledSpan(ViewFormatter.FormatMembers(view.Joined)),
+                new StyledSpan(ViewFormatter.FormatMembers(view.Left)));
         return table;
     }
 }

@@ -4,9 +4,9 @@ namespace Membership.Cli.Text;
 internal static class NameList
 {
     /// <summary>The maximum number of names listed. The rest are only counted.</summary>
-    public const int Max = 6;
+    public const int ListedNamesMax = 6;
 
     /// <summary>Joins names with spaces and abbreviates a long list, as in <c>n1 n2 and 4 more</c>.</summary>
     public static string Format(IReadOnlyList<string> names) =>
-        string.Join(' ', names.Take(Max)) + (names.Count > Max ? $" and {names.Count - Max} more" : "");
+        string.Join(' ', names.Take(ListedNamesMax)) + (names.Count > ListedNamesMax ? $" and {names.Count - ListedNamesMax} more" : "");
 }

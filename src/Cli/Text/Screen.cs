@@ -24,13 +24,13 @@ internal enum TextStyle
 }
 
 /// <summary>A piece of styled text. All untrusted text on a screen is escaped here and nowhere else.</summary>
-internal readonly record struct Span
+internal readonly record struct StyledSpan
 {
     /// <summary>Creates a span from <paramref name="text"/>, escaping it for the terminal.</summary>
     /// <param name="text">The text, which may be untrusted.</param>
     /// <param name="tone">The semantic style of the text.</param>
     /// <param name="noWrap">True to prevent line wrapping inside the span, so that a command can be copied in one piece.</param>
-    public Span(string text, TextStyle tone = TextStyle.Normal, bool noWrap = false)
+    public StyledSpan(string text, TextStyle tone = TextStyle.Normal, bool noWrap = false)
     {
         Text = Escape.ForTerminal(text);
         TextStyle = tone;
@@ -54,7 +54,7 @@ internal readonly record struct Span
 /// <param name="terminal">The display capabilities of the output.</param>
 internal sealed class Screen(Terminal terminal)
 {
-    private readonly List<IReadOnlyList<Span>> _lines = [];
+    private readonly List<IReadOnlyList<StyledSpan>> _lines = [];
 
     /// <summary>The display capabilities of the output.</summary>
     public Terminal Terminal { get; } = terminal;
@@ -63,13 +63,13 @@ internal sealed class Screen(Terminal terminal)
     public int Height => _lines.Count;
 
     /// <summary>Adds a line, wrapping it between words if it is wider than the terminal.</summary>
-    public void AddLine(params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans));
+    public void AddLine(params IReadOnlyList<StyledSpan> spans) => _lines.AddRange(Wrap(spans));
 
     /// <summary>Adds a line whose continuation lines are indented by <paramref name="indent"/> cells, if the terminal is wide enough for that.</summary>
-    public void AddLine(int indent, params IReadOnlyList<Span> spans) => _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new Span(new string(' ', indent)) : null));
+    public void AddLine(int indent, params IReadOnlyList<StyledSpan> spans) => _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new StyledSpan(new string(' ', indent)) : null));
 
     /// <summary>Adds as many of the most recent lines as fit on the terminal, oldest first, leaving <paramref name="reservedRows"/> rows free at the bottom.</summary>
-    public void AddMostRecent(IEnumerable<IReadOnlyList<Span>> lines, int reservedRows)
+    public void AddMostRecentLines(IEnumerable<IReadOnlyList<StyledSpan>> lines, int reservedRows)
     {
         var at = Height;
         foreach (var line in lines.Reverse().Select(line => Wrap(line)))
@@ -88,7 +88,7 @@ internal sealed class Screen(Terminal terminal)
     }
 
     /// <summary>Adds a line, dropping parts from the right until it fits. The first part is always kept.</summary>
-    public void AddTruncatedLine(params IReadOnlyList<IReadOnlyList<Span>> parts)
+    public void AddTruncatedLine(params IReadOnlyList<IReadOnlyList<StyledSpan>> parts)
     {
         var kept = parts.Count;
         while (kept > 1 && parts.Take(kept).Sum(static part => part.Sum(static span => span.Width)) > Terminal.Width)
@@ -129,17 +129,17 @@ internal sealed class Screen(Terminal terminal)
         return text.ToString();
     }
 
-    private List<IReadOnlyList<Span>> Wrap(IReadOnlyList<Span> spans, Span? continuationPrefix = null)
+    private List<IReadOnlyList<StyledSpan>> Wrap(IReadOnlyList<StyledSpan> spans, StyledSpan? continuationPrefix = null)
     {
         // Trim trailing spaces, which could otherwise wrap onto an extra line.
         var trimmed = spans.ToList();
         while (trimmed.Count > 0 && string.IsNullOrWhiteSpace(trimmed[^1].Text)) trimmed.RemoveAt(trimmed.Count - 1);
-        if (trimmed.Count > 0) trimmed[^1] = new Span(trimmed[^1].Text.TrimEnd(), trimmed[^1].TextStyle, trimmed[^1].NoWrap);
+        if (trimmed.Count > 0) trimmed[^1] = new StyledSpan(trimmed[^1].Text.TrimEnd(), trimmed[^1].TextStyle, trimmed[^1].NoWrap);
         if (trimmed.Sum(static span => span.Width) <= Terminal.Width) return [trimmed];
 
-        var lines = new List<IReadOnlyList<Span>>();
+        var lines = new List<IReadOnlyList<StyledSpan>>();
         var prefix = continuationPrefix ?? GetContinuationPrefix(trimmed[0]);
-        var (line, width, blanks) = (new List<Span>(), 0, 0);
+        var (line, width, blanks) = (new List<StyledSpan>(), 0, 0);
         foreach (var piece in trimmed.SelectMany(SplitIntoWords))
         {
             if (string.IsNullOrWhiteSpace(piece.Text))
@@ -152,7 +152,7 @@ internal sealed class Screen(Terminal terminal)
                 lines.Add(line);
                 (line, width, blanks) = ([prefix], prefix.Width, 0);
             }
-            line.Add(new Span(new string(' ', blanks)));
+            line.Add(new StyledSpan(new string(' ', blanks)));
             line.Add(piece);
             (width, blanks) = (width + blanks + piece.Width, 0);
         }
@@ -161,23 +161,23 @@ internal sealed class Screen(Terminal terminal)
     }
 
     // Builds the prefix of continuation lines from the symbols before the first word. A vertical bar is repeated; other symbols become spaces.
-    private static Span GetContinuationPrefix(Span first) =>
+    private static StyledSpan GetContinuationPrefix(StyledSpan first) =>
         new(string.Concat(first.Text.TakeWhile(static character => !char.IsLetterOrDigit(character)).Select(static character => character is '│' or '|' ? character : ' ')), first.TextStyle);
 
     // Splits a span into words and runs of spaces, each with the span's tone.
-    private static IEnumerable<Span> SplitIntoWords(Span span)
+    private static IEnumerable<StyledSpan> SplitIntoWords(StyledSpan span)
     {
         if (span.NoWrap) yield return span;
         for (var (at, end) = (0, 0); at < span.Text.Length && !span.NoWrap; at = end)
         {
             var isBlank = span.Text[at] == ' ';
             while (end < span.Text.Length && span.Text[end] == ' ' == isBlank) end++;
-            yield return new Span(span.Text[at..end], span.TextStyle);
+            yield return new StyledSpan(span.Text[at..end], span.TextStyle);
         }
     }
 
     // Spectre's own widgets would measure and wrap the text again, whereas a raw segment is drawn unchanged.
-    private sealed class SpanRenderable(Span span) : IRenderable
+    private sealed class SpanRenderable(StyledSpan span) : IRenderable
     {
         public Measurement Measure(RenderOptions options, int maxWidth) => new(span.Width, span.Width);
 

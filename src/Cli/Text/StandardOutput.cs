@@ -10,9 +10,9 @@ namespace Membership.Cli.Text;
 /// </remarks>
 internal sealed unsafe class StandardOutput : Stream
 {
-    private const int Descriptor = 1;
-    private const int WouldBlock = 11;  // EAGAIN
-    private const int BrokenPipe = 32;  // EPIPE
+    private const int FileDescriptor = 1;
+    private const int WouldBlockErrno = 11;  // EAGAIN
+    private const int BrokenPipeErrno = 32;  // EPIPE
     private const short PollOut = 4;
 
     public override bool CanRead => false;
@@ -42,10 +42,10 @@ internal sealed unsafe class StandardOutput : Stream
         {
             for (var done = 0; done < buffer.Length;)
             {
-                var written = Libc.Write(Descriptor, bytes + done, (nuint)(buffer.Length - done));
+                var written = Libc.Write(FileDescriptor, bytes + done, (nuint)(buffer.Length - done));
                 if (written >= 0) done += (int)written;
-                else if (Libc.Errno == WouldBlock) WaitUntilWritable();
-                else if (Libc.Errno == BrokenPipe) throw new BrokenPipeException();
+                else if (Libc.Errno == WouldBlockErrno) WaitUntilWritable();
+                else if (Libc.Errno == BrokenPipeErrno) throw new BrokenPipeException();
                 else if (Libc.Errno != Libc.Eintr) throw new IOException(Marshal.GetPInvokeErrorMessage(Libc.Errno));
             }
         }
@@ -60,7 +60,7 @@ internal sealed unsafe class StandardOutput : Stream
     // Waits until the descriptor is writable. Needed when another process that shares the terminal or pipe has made it non-blocking.
     private static void WaitUntilWritable()
     {
-        var wait = new Libc.PollEntry { Descriptor = Descriptor, Events = PollOut };
+        var wait = new Libc.PollEntry { Descriptor = FileDescriptor, Events = PollOut };
         _ = Libc.Poll(&wait, 1, -1); // Ignore the result; the next write reports any error.
     }
 }

@@ -1,7 +1,7 @@
 namespace Membership.Cli.Text;
 
 /// <summary>The display capabilities of the output: width in cells, live redrawing, colour and Unicode.</summary>
-internal sealed record Terminal(int Width, bool IsLive, bool HasColour, bool HasUnicode)
+internal sealed record Terminal(int Width, bool SupportsRedraw, bool HasColour, bool HasUnicode)
 {
     /// <summary>The width assumed when it is unknown. It is large so that no columns are dropped in a file or pipe.</summary>
     public const int UnlimitedWidth = 10_000;
@@ -13,7 +13,7 @@ internal sealed record Terminal(int Width, bool IsLive, bool HasColour, bool Has
     public int Height { get; init; } = int.MaxValue;
 
     /// <summary>The capabilities of a file, a pipe or a test: unlimited width and UTF-8, without colour or redrawing.</summary>
-    public static Terminal Plain { get; } = new(UnlimitedWidth, IsLive: false, HasColour: false, HasUnicode: true);
+    public static Terminal Plain { get; } = new(UnlimitedWidth, SupportsRedraw: false, HasColour: false, HasUnicode: true);
 
     /// <summary>Detects the capabilities of this process's standard output.</summary>
     public static Terminal Detect(Func<string, string?> environment)

@@ -12,7 +12,7 @@ internal static class PageCommand
         return new Command("page", "Serve the cluster web page on this host with your permissions. Each button runs the command shown next to it. Press Ctrl-C to stop.") { port }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            using var page = LocalPageServer.Open(daemon, OptionValues.RequireInRange(parse, port, 0, 65_535));
+            using var page = LocalWebPageServer.StartListening(daemon, OptionValues.RequireInRange(parse, port, 0, 65_535));
             context.WriteResult(json => json.WriteString("url", page.UrlWithToken), $"Open {page.UrlWithToken}  (Ctrl-C stops the server; anyone with this URL can act with your permissions)");
             await page.RunAsync(cancellationToken);
             return ExitCode.Ok;

@@ -16,7 +16,7 @@ internal static class WhatIfCommand
         return new Command("whatif", "Simulate a failure or change with the cluster's own logic, without changing anything. Exits 0 if service continues, 1 if a service would stay down, 2 if this partition would lose quorum.") { words, svg }.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceReader.ReadAsync(context, daemon, cancellationToken);
+            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
             var events = WhatIfEvent.ParseAll(parse.GetRequiredValue(words), table);
             var simulation = await context.WithinTimeoutAsync("running the simulation", token => daemon.WhatIf.SimulateAsync(events.Select(static each => each.Request), token), cancellationToken);
             if (parse.GetValue(svg) is { } file) NewFile.Write(file, new BeforeAfterDiagram(table, simulation, FormatTitle(events)).Draw(), NewFile.PublicMode);
@@ -30,27 +30,27 @@ internal static class WhatIfCommand
     private static Screen Draw(Terminal terminal, IReadOnlyList<WhatIfEvent> events, SimulateResponse simulation, ResourceFormatter text)
     {
         var screen = new Screen(terminal);
-        var bar = Symbols.ForTerminal(terminal).Bar;
-        screen.AddLine(new Span($" What if {FormatTitle(events)}?"));
-        screen.AddLine(new Span($" {bar} {Summarize(simulation)}", !simulation.Quorate ? TextStyle.Bad : simulation.Changes.Any(static change => change.NeedsOperator) ? TextStyle.Warning : TextStyle.Good));
-        screen.AddLine(new Span($" {bar} {simulation.QuorumReason.TrimEnd('.')}."));
-        foreach (var note in simulation.Notes) screen.AddLine(new Span($" {bar} {note}"));
-        if (simulation.NextFailure.Length > 0) screen.AddLine(new Span($" {bar} After that: {char.ToLowerInvariant(simulation.NextFailure[0])}{simulation.NextFailure[1..]}"));
+        var bar = TerminalSymbols.ForTerminal(terminal).Bar;
+        screen.AddLine(new StyledSpan($" What if {FormatTitle(events)}?"));
+        screen.AddLine(new StyledSpan($" {bar} {Summarize(simulation)}", !simulation.Quorate ? TextStyle.Bad : simulation.Changes.Any(static change => change.NeedsOperator) ? TextStyle.Warning : TextStyle.Good));
+        screen.AddLine(new StyledSpan($" {bar} {simulation.QuorumReason.TrimEnd('.')}."));
+        foreach (var note in simulation.Notes) screen.AddLine(new StyledSpan($" {bar} {note}"));
+        if (simulation.NextFailure.Length > 0) screen.AddLine(new StyledSpan($" {bar} After that: {char.ToLowerInvariant(simulation.NextFailure[0])}{simulation.NextFailure[1..]}"));
         if (simulation.Changes.Count > 0)
         {
             screen.AddLine();
             var rows = new Table("RESOURCE", "NOW", "THEN", "DOWNTIME", "WHY");
             foreach (var change in simulation.Changes)
-                rows.AddRow(new Span(change.Name), new Span(text.GetNodeName(change.From) ?? "-"), new Span(text.GetNodeName(change.To) ?? "nowhere", change.To == 0 ? TextStyle.Warning : TextStyle.Normal), new Span(FormatDowntime(change)), new Span(change.Reason.TrimEnd('.'), TextStyle.Dim));
+                rows.AddRow(new StyledSpan(change.Name), new StyledSpan(text.GetNodeName(change.From) ?? "-"), new StyledSpan(text.GetNodeName(change.To) ?? "nowhere", change.To == 0 ? TextStyle.Warning : TextStyle.Normal), new StyledSpan(FormatDowntime(change)), new StyledSpan(change.Reason.TrimEnd('.'), TextStyle.Dim));
             rows.WriteTo(screen);
         }
 
         screen.AddLine();
-        screen.AddLine(new Span(" Nothing has been changed.", TextStyle.Dim));
+        screen.AddLine(new StyledSpan(" Nothing has been changed.", TextStyle.Dim));
         var commands = events.Select(static each => each.Command).OfType<string>().ToList();
         if (commands.Count < events.Count) return screen;
-        foreach (var command in commands) screen.AddLine(new Span(" To apply: "), new Span(command, noWrap: true));
-        foreach (var undo in events.Reverse().Select(static each => each.UndoCommand).OfType<string>()) screen.AddLine(new Span(" To undo: "), new Span(undo, noWrap: true));
+        foreach (var command in commands) screen.AddLine(new StyledSpan(" To apply: "), new StyledSpan(command, noWrap: true));
+        foreach (var undo in events.Reverse().Select(static each => each.UndoCommand).OfType<string>()) screen.AddLine(new StyledSpan(" To undo: "), new StyledSpan(undo, noWrap: true));
         return screen;
     }
 
@@ -60,11 +60,11 @@ internal static class WhatIfCommand
         var (down, moved) = (simulation.Changes.Count(static change => change.To == 0 && change.NeedsOperator), simulation.Changes.Count(static change => change.To != 0 && change.From != 0));
         var started = simulation.Changes.Count(static change => change.To != 0 && change.From == 0);
         if (simulation.Changes.Count == 0) return "No resources move.";
-        var parts = new[] { FormatCount(moved, "moves", "move"), FormatCount(started, "starts", "start"), FormatCount(down, "stays down until an operator intervenes", "stay down until an operator intervenes"), FormatCount(simulation.Changes.Count - moved - started - down, "stops", "stop") }.Where(static part => part.Length > 0);
+        var parts = new[] { FormatServiceCount(moved, "moves", "move"), FormatServiceCount(started, "starts", "start"), FormatServiceCount(down, "stays down until an operator intervenes", "stay down until an operator intervenes"), FormatServiceCount(simulation.Changes.Count - moved - started - down, "stops", "stop") }.Where(static part => part.Length > 0);
         return $"{string.Join(", ", parts)}.";
     }
 
-    private static string FormatCount(int services, string singular, string plural) => services switch { 0 => "", 1 => $"1 service {singular}", _ => $"{services} services {plural}" };
+    private static string FormatServiceCount(int services, string singular, string plural) => services switch { 0 => "", 1 => $"1 service {singular}", _ => $"{services} services {plural}" };
 
     private static string FormatDowntime(SupposedChange change) => change switch
     {
@@ -75,7 +75,7 @@ internal static class WhatIfCommand
         _ => $"{FormatDuration(change.SilentMs)} + start time",
     };
 
-    private static string FormatDuration(long milliseconds) => Durations.Format(TimeSpan.FromMilliseconds(milliseconds));
+    private static string FormatDuration(long milliseconds) => DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(milliseconds));
 
     private static void WriteJson(Utf8JsonWriter json, IReadOnlyList<WhatIfEvent> events, SimulateResponse simulation, ResourceFormatter text)
     {

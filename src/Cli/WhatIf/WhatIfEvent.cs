@@ -37,9 +37,9 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
             _ => throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"\"{text}\" is not a valid scenario; expected {Syntax}"), ("help", "mbr whatif --help")),
         };
 
-        ResourceNode FindNode(string nameOrId) => ResourceReader.FindNode(table, nameOrId);
+        ResourceNode FindNode(string nameOrId) => ResourceTableReader.FindNode(table, nameOrId);
 
-        ResourceStatus FindResource(string nameOrId) => ResourceReader.Find(table, nameOrId);
+        ResourceStatus FindResource(string nameOrId) => ResourceTableReader.FindResource(table, nameOrId);
 
         WhatIfEvent ForMove(ResourceStatus resource, ResourceNode to) => new(
             new Supposition { Act = new ActOnResourceRequest { Name = resource.Name, Action = ResourceAction.Move, Node = to.Node } }, $"{resource.Name} moves to {to.Name}",
@@ -55,7 +55,7 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new CliException(ErrorCatalogue.CannotRead, unreadable, ("file", name), ("detail", unreadable.Message.TrimEnd('.')));
+            throw new CliException(ErrorCatalogue.CannotReadFile, unreadable, ("file", name), ("detail", unreadable.Message.TrimEnd('.')));
         }
     }
 

@@ -4,7 +4,7 @@ namespace Membership.Client;
 internal static class BackgroundWork
 {
     /// <summary>Runs an action and reports its exception.</summary>
-    public static void Run(Action action)
+    public static void RunAndReportFailure(Action action)
     {
         try
         {
@@ -12,7 +12,7 @@ internal static class BackgroundWork
         }
         catch (Exception failure)
         {
-            Report(failure);
+            ReportFailure(failure);
         }
     }
 
@@ -25,18 +25,18 @@ internal static class BackgroundWork
         }
         catch (Exception failure)
         {
-            Report(failure);
+            ReportFailure(failure);
         }
     });
 
     /// <summary>Reports to telemetry an exception that has no caller to receive it.</summary>
-    public static void Report(Exception failure) => ClientTelemetry.RecordBackgroundFailure(failure);
+    public static void ReportFailure(Exception failure) => ClientTelemetry.RecordBackgroundFailure(failure);
 
     /// <summary>
     /// Marks a task that its caller may stop awaiting after a timeout or another reported error. A later failure of the task is only a
     /// consequence and does not raise <see cref="TaskScheduler.UnobservedTaskException"/>. Awaiting the task still throws.
     /// </summary>
-    public static TTask MayBeAbandoned<TTask>(this TTask task) where TTask : Task
+    public static TTask IgnoreFailureIfAbandoned<TTask>(this TTask task) where TTask : Task
     {
         if (!task.IsCompletedSuccessfully) _ = ObserveAsync(task);
         return task;

@@ -5,14 +5,14 @@ namespace Membership.Client;
 internal sealed class CallbackThreads
 {
     /// <summary>The maximum number of spare threads started in advance, so that many blocking callbacks do not wait for sequential thread starts.</summary>
-    private const int SparesMax = 4;
+    private const int SpareThreadsMax = 4;
 
     private readonly Lock _gate = new();
-    private readonly Queue<Action> _queued;
-    private int _free = 1;   // Threads that are starting or are between two callbacks.
-    private int _busy;
+    private readonly Queue<Action> _queuedCallbacks;
+    private int _freeThreadCount = 1;   // Threads that are starting or are between two callbacks.
+    private int _busyThreadCount;
 
-    private CallbackThreads(IEnumerable<Action> callbacks) => _queued = new Queue<Action>(callbacks);
+    private CallbackThreads(IEnumerable<Action> callbacks) => _queuedCallbacks = new Queue<Action>(callbacks);
 
     /// <summary>Runs a callback on a dedicated thread. Exceptions are reported to <see cref="BackgroundWork"/>.</summary>
     public static void Run(Action callback) => new CallbackThreads([callback]).StartThread();
@@ -37,7 +37,7 @@ internal sealed class CallbackThreads
 
         Action CreateCancelAction(CancellationTokenSource source) => () =>
         {
-            BackgroundWork.Run(source.Cancel);
+            BackgroundWork.RunAndReportFailure(source.Cancel);
             if (Interlocked.Decrement(ref running) == 0) finished.SetResult();
         };
     }
@@ -57,31 +57,31 @@ internal sealed class CallbackThreads
         }
         catch (Exception refused) when (refused is OutOfMemoryException or ThreadStartException)
         {
-            BackgroundWork.Report(refused);
+            BackgroundWork.ReportFailure(refused);
             return false;
         }
     }
 
     private void RunCallbacks()
     {
-        while (TakeNext(out var spares) is { } callback)
+        while (TakeNextCallback(out var spares) is { } callback)
         {
             while (spares > 0 && TryStartThread()) spares--;
-            lock (_gate) _free -= spares;   // Subtract the spare threads that could not be started.
-            BackgroundWork.Run(callback);
-            lock (_gate) (_busy, _free) = (_busy - 1, _free + 1);
+            lock (_gate) _freeThreadCount -= spares;   // Subtract the spare threads that could not be started.
+            BackgroundWork.RunAndReportFailure(callback);
+            lock (_gate) (_busyThreadCount, _freeThreadCount) = (_busyThreadCount - 1, _freeThreadCount + 1);
         }
     }
 
-    private Action? TakeNext(out int spares)
+    private Action? TakeNextCallback(out int spares)
     {
         lock (_gate)
         {
-            (_free, spares) = (_free - 1, 0);
-            if (!_queued.TryDequeue(out var callback)) return null;
-            _busy++;
-            spares = Math.Max(0, Math.Min(Math.Min(_busy, SparesMax), _queued.Count) - _free);
-            _free += spares;
+            (_freeThreadCount, spares) = (_freeThreadCount - 1, 0);
+            if (!_queuedCallbacks.TryDequeue(out var callback)) return null;
+            _busyThreadCount++;
+            spares = Math.Max(0, Math.Min(Math.Min(_busyThreadCount, SpareThreadsMax), _queuedCallbacks.Count) - _freeThreadCount);
+            _freeThreadCount += spares;
             return callback;
         }
     }

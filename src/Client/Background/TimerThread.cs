@@ -8,32 +8,32 @@ internal sealed class TimerThread : TimeProvider
 {
     private const long Never = long.MaxValue;
 
-    private static readonly TimerThread Inline = new(static callback => callback());
-    private static readonly TimerThread Detached = new(CallbackThreads.Run);
+    private static readonly TimerThread InlineCallbackProvider = new(static callback => callback());
+    private static readonly TimerThread DetachedCallbackProvider = new(CallbackThreads.Run);
 
     private readonly Action<Action> _invoke;
-    private Schedule? _schedule;   // Not a Lazy, which would cache a failed thread start forever.
+    private TimerSchedule? _schedule;   // Not a Lazy, which would cache a failed thread start forever.
     private object? _scheduleGate;
 
     private TimerThread(Action<Action> invoke) => _invoke = invoke;
 
     /// <summary>Returns a provider for non-blocking SDK callbacks, which run on the timer thread. A custom provider is returned unchanged.</summary>
-    public static TimeProvider ForShortCallbacks(TimeProvider time) => time == System ? Inline : time;
+    public static TimeProvider ForShortCallbacks(TimeProvider time) => time == System ? InlineCallbackProvider : time;
 
     /// <summary>Returns a provider for callbacks that may block, which run on <see cref="CallbackThreads"/>. A custom provider is returned unchanged.</summary>
-    public static TimeProvider ForBlockingCallbacks(TimeProvider time) => time == System ? Detached : time;
+    public static TimeProvider ForBlockingCallbacks(TimeProvider time) => time == System ? DetachedCallbackProvider : time;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         Action run = () => callback(state);
-        var schedule = LazyInitializer.EnsureInitialized(ref _schedule, ref _scheduleGate, static () => new Schedule());
-        var timer = new Entry(schedule, () => _invoke(run));
+        var schedule = LazyInitializer.EnsureInitialized(ref _schedule, ref _scheduleGate, static () => new TimerSchedule());
+        var timer = new ScheduledTimer(schedule, () => _invoke(run));
         timer.Change(dueTime, period);
         return timer;
     }
 
     /// <summary>One timer. Its state is guarded by the schedule's lock.</summary>
-    private sealed class Entry(Schedule schedule, Action fire) : ITimer
+    private sealed class ScheduledTimer(TimerSchedule schedule, Action fire) : ITimer
     {
         public Action Fire { get; } = fire;
 
@@ -57,30 +57,30 @@ internal sealed class TimerThread : TimeProvider
     }
 
     /// <summary>The set of armed timers. Every distributed lock operation changes a timer, so changes take constant time and rarely wake the thread.</summary>
-    private sealed class Schedule
+    private sealed class TimerSchedule
     {
         private readonly object _gate = new();
-        private readonly HashSet<Entry> _armed = [];
-        private readonly long _origin = Stopwatch.GetTimestamp();
+        private readonly HashSet<ScheduledTimer> _armedTimers = [];
+        private readonly long _originTimestamp = Stopwatch.GetTimestamp();
         private long _wakeAt = Never;
 
-        public Schedule() => new Thread(Run) { IsBackground = true, Name = "membership timer" }.UnsafeStart();
+        public TimerSchedule() => new Thread(Run) { IsBackground = true, Name = "membership timer" }.UnsafeStart();
 
-        private long Now => Stopwatch.GetElapsedTime(_origin).Ticks;
+        private long Now => Stopwatch.GetElapsedTime(_originTimestamp).Ticks;
 
-        public bool Change(Entry timer, TimeSpan dueTime, TimeSpan period)
+        public bool Change(ScheduledTimer timer, TimeSpan dueTime, TimeSpan period)
         {
             lock (_gate)
             {
                 if (timer.IsDisposed) return false;
                 if (dueTime == Timeout.InfiniteTimeSpan)
                 {
-                    _armed.Remove(timer);
+                    _armedTimers.Remove(timer);
                     return true;
                 }
 
                 (timer.DueAt, timer.Period) = (AddSaturating(Now, dueTime), period);
-                _armed.Add(timer);
+                _armedTimers.Add(timer);
                 if (timer.DueAt >= _wakeAt) return true;
                 _wakeAt = timer.DueAt;
                 Monitor.Pulse(_gate);
@@ -88,12 +88,12 @@ internal sealed class TimerThread : TimeProvider
             }
         }
 
-        public void Remove(Entry timer)
+        public void Remove(ScheduledTimer timer)
         {
             lock (_gate)
             {
                 timer.IsDisposed = true;
-                _armed.Remove(timer);
+                _armedTimers.Remove(timer);
             }
         }
 
@@ -101,37 +101,37 @@ internal sealed class TimerThread : TimeProvider
 
         private void Run()
         {
-            List<Entry> due = [];
+            List<ScheduledTimer> due = [];
             while (true)
             {
-                WaitForDue(due);
+                WaitForDueTimers(due);
                 FireAll(due);
             }
         }
 
-        private static void FireAll(List<Entry> due)
+        private static void FireAll(List<ScheduledTimer> due)
         {
-            foreach (var timer in due) BackgroundWork.Run(timer.Fire);
+            foreach (var timer in due) BackgroundWork.RunAndReportFailure(timer.Fire);
             due.Clear();
         }
 
-        private void WaitForDue(List<Entry> due)
+        private void WaitForDueTimers(List<ScheduledTimer> due)
         {
             lock (_gate)
             {
                 while (due.Count == 0)
                 {
                     var now = Now;
-                    if (now >= _wakeAt) TakeDue(now, due);
+                    if (now >= _wakeAt) TakeDueTimers(now, due);
                     else Monitor.Wait(_gate, (int)Math.Min(((_wakeAt - now) / TimeSpan.TicksPerMillisecond) + 1, int.MaxValue));
                 }
             }
         }
 
-        private void TakeDue(long now, List<Entry> due)
+        private void TakeDueTimers(long now, List<ScheduledTimer> due)
         {
             _wakeAt = Never;
-            foreach (var timer in _armed)
+            foreach (var timer in _armedTimers)
             {
                 if (timer.DueAt <= now)
                 {
@@ -144,7 +144,7 @@ internal sealed class TimerThread : TimeProvider
 
             foreach (var timer in due)
             {
-                if (timer.DueAt == Never) _armed.Remove(timer);
+                if (timer.DueAt == Never) _armedTimers.Remove(timer);
             }
         }
     }

@@ -1,7 +1,7 @@
 namespace Membership.Client;
 
 /// <summary>An application continuation whose awaited result has arrived.</summary>
-internal interface IResumable
+internal interface IResumableWaiter
 {
     /// <summary>Resumes the continuation inline on the calling thread, or on the thread pool.</summary>
     void Resume(bool inline);
@@ -11,7 +11,7 @@ internal interface IResumable
 /// <param name="End">The error if the response ended the session, otherwise null.</param>
 /// <param name="First">The continuation to resume first.</param>
 /// <param name="Second">The continuation to resume next. It runs concurrently if the first one blocks the thread.</param>
-internal readonly record struct DispatchResult(MembershipException? End, IResumable? First, IResumable? Second = null);
+internal readonly record struct DispatchResult(MembershipException? End, IResumableWaiter? First, IResumableWaiter? Second = null);
 
 /// <summary>Reads the fast-path socket on a dedicated thread and resumes the application inline after small responses, which saves a thread switch per message.</summary>
 /// <remarks>If application code blocks the thread for longer than <see cref="InlineTimeMax"/>, a new thread takes over reading. Continuations then run on the thread pool for a period that starts at one second and doubles each time.</remarks>
@@ -35,11 +35,11 @@ internal sealed class FastPathReader : IDisposable
     private readonly ITimer _monitorTimer;
     private long _occupiedSince;       // The timestamp since which application code has occupied the reader thread.
     private long _lastBlockedAt;      // This field and the next are written by the monitor timer before it starts the thread that reads them.
-    private TimeSpan _poolFallback;
-    private int _wakes;
-    private int _wakesSeen;   // The value of the counter above at the monitor's last check.
+    private TimeSpan _poolFallbackDuration;
+    private int _wakeCount;
+    private int _wakeCountAtLastCheck;   // The value of the counter above at the monitor's last check.
     private int _isMonitored;
-    private IResumable? _next;   // The second continuation, pending while the first may block the thread.
+    private IResumableWaiter? _pendingContinuation;   // The second continuation, pending while the first may block the thread.
 
     /// <param name="socket">The socket to read. No one else may read it.</param>
     /// <param name="dispatch">Dispatches a response. It must not retain the bytes.</param>
@@ -53,13 +53,13 @@ internal sealed class FastPathReader : IDisposable
     /// <summary>Reads until a response ends the session and returns the error, or until the socket closes and returns null.</summary>
     public Task<MembershipException?> RunAsync()
     {
-        Start();
+        StartReaderThread();
         return _ended.Task;
     }
 
     public void Dispose() => _monitorTimer.Dispose();
 
-    private void Start()
+    private void StartReaderThread()
     {
         try
         {
@@ -76,11 +76,11 @@ internal sealed class FastPathReader : IDisposable
         try
         {
             MembershipException? end = null;
-            Interlocked.Exchange(ref _next, null)?.Resume(inline: false);   // Resume a continuation left behind by the previous, blocked reader thread.
+            Interlocked.Exchange(ref _pendingContinuation, null)?.Resume(inline: false);   // Resume a continuation left behind by the previous, blocked reader thread.
             while (end is null && _socket.TryRead(out var response))
             {
                 (end, var first, var second) = _dispatch(response);
-                if (response.Length <= InlineResponseBytesMax && (_poolFallback == TimeSpan.Zero || _time.GetElapsedTime(_lastBlockedAt) >= _poolFallback))
+                if (response.Length <= InlineResponseBytesMax && (_poolFallbackDuration == TimeSpan.Zero || _time.GetElapsedTime(_lastBlockedAt) >= _poolFallbackDuration))
                 {
                     if (!ResumeInline(first, second)) return;
                     continue;
@@ -97,15 +97,15 @@ internal sealed class FastPathReader : IDisposable
     }
 
     // Resumes the continuations inline. Returns false if another thread has taken over reading in the meantime.
-    private bool ResumeInline(IResumable? first, IResumable? second)
+    private bool ResumeInline(IResumableWaiter? first, IResumableWaiter? second)
     {
-        Volatile.Write(ref _next, second);
+        Volatile.Write(ref _pendingContinuation, second);
         long now = Math.Max(1, _time.GetTimestamp());
-        _wakes++;
+        _wakeCount++;
         Interlocked.Exchange(ref _occupiedSince, now);   // Set this before checking the monitor, which rechecks it after stopping, so that a blocked thread is never missed.
         if (Volatile.Read(ref _isMonitored) == 0) StartMonitor();
         first?.Resume(inline: true);
-        Interlocked.Exchange(ref _next, null)?.Resume(inline: true);
+        Interlocked.Exchange(ref _pendingContinuation, null)?.Resume(inline: true);
         return Interlocked.CompareExchange(ref _occupiedSince, NotOccupied, now) == now;
     }
 
@@ -121,11 +121,11 @@ internal sealed class FastPathReader : IDisposable
         if (since != NotOccupied && _time.GetElapsedTime(since) >= InlineTimeMax && Interlocked.CompareExchange(ref _occupiedSince, NotOccupied, since) == since)
         {
             _lastBlockedAt = _time.GetTimestamp();
-            _poolFallback = _poolFallback == TimeSpan.Zero ? PoolFallbackMin : Delays.Backoff(_poolFallback, PoolFallbackMax, earlierFailures: 1);
-            Start();
+            _poolFallbackDuration = _poolFallbackDuration == TimeSpan.Zero ? PoolFallbackMin : Delays.ComputeBackoff(_poolFallbackDuration, PoolFallbackMax, earlierFailures: 1);
+            StartReaderThread();
         }
-        bool isQuiet = since == NotOccupied && _wakes == _wakesSeen;
-        _wakesSeen = _wakes;
+        bool isQuiet = since == NotOccupied && _wakeCount == _wakeCountAtLastCheck;
+        _wakeCountAtLastCheck = _wakeCount;
         if (!isQuiet) return;
         _monitorTimer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Interlocked.Exchange(ref _isMonitored, 0);

@@ -22,24 +22,24 @@ internal sealed record FastPathAddress(string Path, IReadOnlyCollection<uint> Tr
 /// <remarks>The socket is never awaited, because .NET's socket engine would then wake on each arrival in addition to the reader thread.</remarks>
 internal sealed class FastPathSocket : IDisposable
 {
-    private const int LengthBytes = 4;
+    private const int LengthPrefixBytes = 4;
     private const int BufferBytes = 64 * 1024;
 
     /// <summary>The usual limit of the read buffer. It holds several responses of a busy session, so that a partial response rarely has to be moved.</summary>
-    private const int ReadBytesMax = 256 * 1024;
+    private const int ReadBufferBytesMax = 256 * 1024;
 
-    private const int SendBytes = 1 << 20;   // The requested send buffer size. Most systems grant less.
+    private const int SendBufferBytes = 1 << 20;   // The requested send buffer size. Most systems grant less.
 
     /// <summary>The maximum handshake timeout. A socket accepts timeouts of up to 35 minutes.</summary>
     private static readonly TimeSpan HandshakeTimeoutMax = TimeSpan.FromMinutes(30);
 
     private readonly Socket _socket;
-    private byte[] _in = new byte[4096];
-    private int _start;
-    private int _end;
-    private int _lastLength;   // The length of the last response, including its prefix.
-    private byte[] _out = new byte[4096];
-    private int _outLength;
+    private byte[] _readBuffer = new byte[4096];
+    private int _readStart;
+    private int _readEnd;
+    private int _lastResponseLength;   // The length of the last response, including its prefix.
+    private byte[] _writeBuffer = new byte[4096];
+    private int _writeLength;
     private ReadOnlyMemory<byte> _unsent;
     private int _lastWriterThreadId;   // The id of the thread that wrote last since the reader last waited.
 
@@ -47,7 +47,7 @@ internal sealed class FastPathSocket : IDisposable
     {
         _socket = socket;
         _socket.Blocking = false;
-        _socket.SendBufferSize = SendBytes;
+        _socket.SendBufferSize = SendBufferBytes;
     }
 
     /// <summary>The spin policy for the reader thread, or null to always block until data arrives.</summary>
@@ -80,14 +80,14 @@ internal sealed class FastPathSocket : IDisposable
     public bool TryWrite(IMessage request, bool othersFollow)
     {
         int size = request.CalculateSize();
-        int length = _outLength + LengthBytes + size;
-        if (_out.Length < length) Array.Resize(ref _out, Math.Max(length, 2 * _out.Length));
-        BinaryPrimitives.WriteInt32LittleEndian(_out.AsSpan(_outLength), size);
-        request.WriteTo(_out.AsSpan(_outLength + LengthBytes, size));
-        _outLength = length;
+        int length = _writeLength + LengthPrefixBytes + size;
+        if (_writeBuffer.Length < length) Array.Resize(ref _writeBuffer, Math.Max(length, 2 * _writeBuffer.Length));
+        BinaryPrimitives.WriteInt32LittleEndian(_writeBuffer.AsSpan(_writeLength), size);
+        request.WriteTo(_writeBuffer.AsSpan(_writeLength + LengthPrefixBytes, size));
+        _writeLength = length;
         if (othersFollow && length < BufferBytes) return true;
-        (_outLength, _lastWriterThreadId) = (0, Environment.CurrentManagedThreadId);
-        _unsent = _out.AsMemory(0, length)[Send(_out.AsSpan(0, length))..];
+        (_writeLength, _lastWriterThreadId) = (0, Environment.CurrentManagedThreadId);
+        _unsent = _writeBuffer.AsMemory(0, length)[Send(_writeBuffer.AsSpan(0, length))..];
         return _unsent.IsEmpty;
     }
 
@@ -117,13 +117,13 @@ internal sealed class FastPathSocket : IDisposable
         response = default;
         try
         {
-            if (!TryFillBuffer(LengthBytes)) return false;
-            uint length = BinaryPrimitives.ReadUInt32LittleEndian(_in.AsSpan(_start));
-            if (length > Array.MaxLength - LengthBytes) throw new InvalidDataException($"The daemon announced a response of {length} bytes.");
-            _lastLength = LengthBytes + (int)length;
-            if (!TryFillBuffer(_lastLength)) return false;
-            response = _in.AsSpan(_start, _lastLength)[LengthBytes..];
-            _start += _lastLength;
+            if (!TryFillBuffer(LengthPrefixBytes)) return false;
+            uint length = BinaryPrimitives.ReadUInt32LittleEndian(_readBuffer.AsSpan(_readStart));
+            if (length > Array.MaxLength - LengthPrefixBytes) throw new InvalidDataException($"The daemon announced a response of {length} bytes.");
+            _lastResponseLength = LengthPrefixBytes + (int)length;
+            if (!TryFillBuffer(_lastResponseLength)) return false;
+            response = _readBuffer.AsSpan(_readStart, _lastResponseLength)[LengthPrefixBytes..];
+            _readStart += _lastResponseLength;
             return true;
         }
         catch (Exception ended) when (ended is SocketException or ObjectDisposedException)
@@ -164,14 +164,14 @@ internal sealed class FastPathSocket : IDisposable
     // Receives until the buffer holds the given number of contiguous bytes.
     private bool TryFillBuffer(int bytes)
     {
-        if (_start == _end || _in.Length - _start < bytes) CompactBuffer();
-        while (_end - _start < bytes)
+        if (_readStart == _readEnd || _readBuffer.Length - _readStart < bytes) CompactBuffer();
+        while (_readEnd - _readStart < bytes)
         {
             // The buffer grows as bytes arrive, so a damaged length cannot allocate gigabytes.
-            if (_end == _in.Length) Array.Resize(ref _in, (int)Math.Min(bytes, 8L * _in.Length));
-            int count = Receive(_in.AsSpan(_end));
+            if (_readEnd == _readBuffer.Length) Array.Resize(ref _readBuffer, (int)Math.Min(bytes, 8L * _readBuffer.Length));
+            int count = Receive(_readBuffer.AsSpan(_readEnd));
             if (count == 0) return false;
-            _end += count;
+            _readEnd += count;
         }
         return true;
     }
@@ -179,10 +179,10 @@ internal sealed class FastPathSocket : IDisposable
     // Moves unread bytes to the start of the buffer. The buffer grows with the responses, and shrinks again after very large ones.
     private void CompactBuffer()
     {
-        int wanted = _lastLength > ReadBytesMax ? Math.Max(_in.Length, ReadBytesMax) : Math.Min(ReadBytesMax, Math.Max(_in.Length, 4 * _lastLength));
-        var to = wanted == _in.Length ? _in : GC.AllocateUninitializedArray<byte>(wanted);
-        _in.AsSpan(_start, _end - _start).CopyTo(to);
-        (_in, _start, _end) = (to, 0, _end - _start);
+        int wanted = _lastResponseLength > ReadBufferBytesMax ? Math.Max(_readBuffer.Length, ReadBufferBytesMax) : Math.Min(ReadBufferBytesMax, Math.Max(_readBuffer.Length, 4 * _lastResponseLength));
+        var to = wanted == _readBuffer.Length ? _readBuffer : GC.AllocateUninitializedArray<byte>(wanted);
+        _readBuffer.AsSpan(_readStart, _readEnd - _readStart).CopyTo(to);
+        (_readBuffer, _readStart, _readEnd) = (to, 0, _readEnd - _readStart);
     }
 
     private int Receive(Span<byte> into)

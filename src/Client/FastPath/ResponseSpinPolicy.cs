@@ -6,17 +6,17 @@ namespace Membership.Client;
 internal sealed class ResponseSpinPolicy(TimeSpan maxSpin)
 {
     private bool _hasSentRequest;
-    private bool _wasInTime;
+    private bool _lastResponseWithinSpinLimit;
 
     /// <summary>Starts a wait, noting whether this thread has just sent a request.</summary>
     public void BeginWait(bool hasSentRequest) => _hasSentRequest = hasSentRequest;
 
     /// <summary>Returns true to keep spinning, or false to block until data arrives.</summary>
-    public bool ShouldSpin(TimeSpan waited) => _hasSentRequest && _wasInTime && waited < maxSpin;
+    public bool ShouldSpin(TimeSpan waited) => _hasSentRequest && _lastResponseWithinSpinLimit && waited < maxSpin;
 
     /// <summary>Ends a wait and records whether the response arrived within the spin limit.</summary>
     public void EndWait(TimeSpan waited)
     {
-        if (_hasSentRequest) _wasInTime = waited < maxSpin;
+        if (_hasSentRequest) _lastResponseWithinSpinLimit = waited < maxSpin;
     }
 }

@@ -13,9 +13,9 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<uint, ProcessGroup> _groups = [];
     private readonly Outbox _outbox = new(options);
-    private readonly ReadWindow _window = new(options.GroupWindowBytes);
+    private readonly ReceiveWindow _receiveWindow = new(options.GroupWindowBytes);
     private readonly CancellationTokenSource _closing = new(Timeout.InfiniteTimeSpan, options.TimeProvider);
-    private Task _running = Task.CompletedTask;
+    private Task _connectionLoop = Task.CompletedTask;
     private volatile GroupConnection? _connection;   // Written under the lock.
     private uint _lastHandle;
     private long _messageBytesMax = long.MaxValue;
@@ -27,18 +27,18 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     private ulong _position;
     private bool _callbackThrew;
 
-    public int OutstandingCount => _outbox.AcceptedCount;
+    public int OutstandingMessageCount => _outbox.AcceptedCount;
 
-    public long BytesUnread => _window.Unread;
+    public long BytesUnread => _receiveWindow.UnreadBytes;
 
     public async Task<ProcessGroup> JoinAsync(string name, GroupOptions group, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var joining = Register(name, group);
-        var timeout = Delays.Sum(options.ConnectFor, options.CallTimeout);
+        var timeout = Delays.AddTimeouts(options.ConnectFor, options.CallTimeout);
         try
         {
-            await joining.Joined.WaitAsync(timeout, options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await joining.JoinCompleted.WaitAsync(timeout, options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return joining;
         }
         catch (TimeoutException slow)
@@ -54,7 +54,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     }
 
     /// <summary>Copies a payload for sending. Uses a pooled buffer only if the fast path is available, because only the fast path returns buffers.</summary>
-    public ReadOnlyMemory<byte> CopyPayload(ReadOnlySpan<byte> payload) => fastPath is null ? Payloads.Copy(payload) : Payloads.Rent(payload);
+    public ReadOnlyMemory<byte> CopyPayload(ReadOnlySpan<byte> payload) => fastPath is null ? PayloadBuffers.Copy(payload) : PayloadBuffers.CopyToPooledBuffer(payload);
 
     /// <summary>Queues a group message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if it cannot be sent.</summary>
     /// <remarks>Does not take the session's lock, which the dispatcher holds for a whole batch of messages.</remarks>
@@ -62,10 +62,10 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     {
         ThrowIfEnded(group);
         long max = Volatile.Read(ref _messageBytesMax);
-        if (send.Bytes > max)
+        if (send.PayloadBytes > max)
         {
             throw new GroupSendException(
-                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.Bytes} bytes, but the daemon accepts at most {max}. It was not sent.");
+                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.PayloadBytes} bytes, but the daemon accepts at most {max}. It was not sent.");
         }
         _outbox.Add(send);
         // If the group ended concurrently, it may have failed its pending messages before this one was added.
@@ -74,21 +74,21 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     }
 
     /// <summary>Abandons a pending send. Returns true if the message was not sent and never will be.</summary>
-    public bool Withdraw(PendingSend send)
+    public bool TryWithdrawSend(PendingSend send)
     {
         bool unsent = _outbox.TryWithdraw(send);
         send.Fail(new GroupSendException(MembershipReason.TimedOut, !unsent, "Sending: the caller stopped waiting for the message."));
         return unsent;
     }
 
-    public void OnRead(long cost, int connection)
+    public void OnBytesRead(long cost, int connection)
     {
         if (cost == 0) return;
-        if (_window.OnRead(cost, connection)) _connection?.SignalWriter();
+        if (_receiveWindow.OnRead(cost, connection)) _connection?.SignalWriter();
         else if (Volatile.Read(ref _isCreditFlushScheduled) == 0 && Interlocked.Exchange(ref _isCreditFlushScheduled, 1) == 0) ScheduleCreditFlush();
     }
 
-    /// <summary>Requests leaving a group. Returns true if the request was queued, in which case <see cref="ProcessGroup.Left"/> will complete.</summary>
+    /// <summary>Requests leaving a group. Returns true if the request was queued, in which case <see cref="ProcessGroup.LeaveCompleted"/> will complete.</summary>
     public bool BeginLeave(ProcessGroup group)
     {
         lock (_gate)
@@ -110,7 +110,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
             foreach (var (handle, arrival) in arrivals)
             {
                 if (group?.Handle != handle && _groups.TryGetValue(handle, out group)) woken.Add(group);
-                if (group is null) OnRead(arrival.Cost, arrival.Connection);   // The client has already left the group.
+                if (group is null) OnBytesRead(arrival.Cost, arrival.Connection);   // The client has already left the group.
                 else group.OnUpdate(arrival);
             }
         }
@@ -121,12 +121,12 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     {
         lock (_gate)
         {
-            if (_groups.TryGetValue(handle, out var group)) group.End(new MembershipException(reason, $"Group {group.Name}: {refused.Message}") { ErrorCode = refused.Reason, Detail = refused.Message });
+            if (_groups.TryGetValue(handle, out var group)) group.EndMembership(new MembershipException(reason, $"Group {group.Name}: {refused.Message}") { ErrorCode = refused.Reason, Detail = refused.Message });
         }
     }
 
     /// <summary>Returns the group with the given handle, or null if the client has left it.</summary>
-    public ProcessGroup? Find(uint handle)
+    public ProcessGroup? FindGroup(uint handle)
     {
         lock (_gate) return _groups.GetValueOrDefault(handle);
     }
@@ -152,11 +152,11 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         lock (_gate)
         {
             isOpen = _connection is { IsOpen: true };
-            _connection?.Complete();
+            _connection?.CompleteRequestStream();
         }
         if (isOpen) _closing.CancelAfter(options.CallTimeout);
         else await _closing.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
+        await _connectionLoop.ConfigureAwait(false);
         _closing.Dispose();
     }
 
@@ -173,7 +173,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     private void FlushCredit()
     {
         Volatile.Write(ref _isCreditFlushScheduled, 0);
-        _window.RequestCreditFlush();
+        _receiveWindow.RequestCreditFlush();
         _connection?.SignalWriter();
     }
 
@@ -194,8 +194,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
             while (_lastHandle == 0 || _groups.ContainsKey(_lastHandle));   // Handles wrap around after 2^32 joins.
             var joining = new ProcessGroup(this, _lastHandle, name, group, options);
             _groups.Add(joining.Handle, joining);
-            if (_running.IsCompleted) _running = RunAsync();
-            else if (_connection is { IsOpen: true } open) open.SendControlRequest(new GroupRequest { Join = joining.JoinRequest() });
+            if (_connectionLoop.IsCompleted) _connectionLoop = RunAsync();
+            else if (_connection is { IsOpen: true } open) open.SendControlRequest(new GroupRequest { Join = joining.CreateJoinRequest() });
             return joining;
         }
     }
@@ -222,7 +222,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
             try
             {
                 await Task.Delay(wait, options.TimeProvider, _closing.Token).ConfigureAwait(false);
-                await _window.WaitForCapacityAsync().WaitAsync(_closing.Token).ConfigureAwait(false);
+                await _receiveWindow.WaitForCapacityAsync().WaitAsync(_closing.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
@@ -236,8 +236,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     private async Task<MembershipException> ServeConnectionAsync(ReconnectPolicy reconnect)
     {
         _wasOpen = false;
-        var reader = new SessionReader(this, _outbox, _window);
-        var connection = new GroupConnection(calls, fastPath, options, _outbox, _window, reader);
+        var reader = new GroupResponseDispatcher(this, _outbox, _receiveWindow);
+        var connection = new GroupConnection(calls, fastPath, options, _outbox, _receiveWindow, reader);
         try
         {
             lock (_gate) _connection = connection;
@@ -250,8 +250,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
                 Volatile.Write(ref _messageBytesMax, opened.MessageBytesMax == 0 ? long.MaxValue : (long)Math.Min(opened.MessageBytesMax, long.MaxValue));
                 _outbox.OnOpened(opened.SendWindow);
                 foreach (var group in _groups.Values.Where(group => group.Stage is GroupStage.Joining or GroupStage.Interrupted))
-                    connection.SendControlRequest(new GroupRequest { Join = group.JoinRequest() });
-                connection.Start();
+                    connection.SendControlRequest(new GroupRequest { Join = group.CreateJoinRequest() });
+                connection.StartWriter();
             }
             _wasOpen = true;
             ClientTelemetry.RecordSessionOpened();
@@ -300,12 +300,12 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         {
             foreach (var group in _groups.Values)
             {
-                if (isFinal) group.End(cause);
+                if (isFinal) group.EndMembership(cause);
                 else group.OnInterrupted(new GroupUpdate.Interrupted(cause) { StreamPosition = _position, Boot = _incarnationId });
             }
             if (isFinal || _wasOpen) _outbox.FailAll(cause);   // Messages queued while disconnected stay queued until the daemon is back.
             bool isNeeded = !isFinal && !_isClosed && _groups.Values.Any(static group => group.Stage is not GroupStage.Ended);
-            if (!isNeeded) _running = Task.CompletedTask;   // The next join starts a new connection loop.
+            if (!isNeeded) _connectionLoop = Task.CompletedTask;   // The next join starts a new connection loop.
             return isNeeded;
         }
     }

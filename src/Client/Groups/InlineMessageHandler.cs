@@ -11,7 +11,7 @@ internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, 
 {
     private readonly Lock _dispatchGate = new();
     private volatile Action<MessageInPlace>? _handler;
-    private ExceptionDispatchInfo? _thrown;
+    private ExceptionDispatchInfo? _handlerException;
 
     /// <summary>Whether the read loop is waiting. The value may be momentarily stale.</summary>
     public bool IsAvailable => _handler is not null;
@@ -23,7 +23,7 @@ internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, 
         await signal.WaitAsync().ConfigureAwait(false);
         _handler = null;
         ExceptionDispatchInfo? thrown;
-        lock (_dispatchGate) (thrown, _thrown) = (_thrown, null);   // The lock waits for a handler call that is in progress.
+        lock (_dispatchGate) (thrown, _handlerException) = (_handlerException, null);   // The lock waits for a handler call that is in progress.
         thrown?.Throw();
     }
 
@@ -32,14 +32,14 @@ internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, 
     {
         lock (_dispatchGate)
         {
-            if (_handler is null || _thrown is not null || updates.TryPeek(out _)) return;
+            if (_handler is null || _handlerException is not null || updates.TryPeek(out _)) return;
             try
             {
-                while (run.Count > 0 && _handler is { } handler && Environment.TickCount64 < deadline) run.DispatchNext(handler);
+                while (run.UndispatchedCount > 0 && _handler is { } handler && Environment.TickCount64 < deadline) run.DispatchNext(handler);
             }
             catch (Exception thrown)
             {
-                _thrown = ExceptionDispatchInfo.Capture(thrown);
+                _handlerException = ExceptionDispatchInfo.Capture(thrown);
                 signal.Raise(inline: false);
             }
         }

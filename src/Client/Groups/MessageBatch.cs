@@ -11,36 +11,36 @@ namespace Membership.Client;
 /// <param name="count">The total number of messages.</param>
 internal ref struct MessageBatch(uint handle, GroupMessageHeader head, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> following, int count)
 {
-    private readonly GroupMessageHeader _head = head;
+    private readonly GroupMessageHeader _header = head;
     private ReadOnlySpan<byte> _payload = payload;
-    private ReadOnlySpan<byte> _following = following;
+    private ReadOnlySpan<byte> _followingPayloads = following;
     private uint _offset;
 
-    public readonly uint Handle => handle;
+    public readonly uint GroupHandle => handle;
 
-    public readonly DeliveryLevel Level => _head.Level;
+    public readonly DeliveryLevel Level => _header.Level;
 
     /// <summary>The number of messages not yet dispatched.</summary>
-    public readonly int Count => count - (int)_offset;
+    public readonly int UndispatchedCount => count - (int)_offset;
 
     /// <summary>Passes the next message to the handler. The message counts as read even if the handler throws.</summary>
     public void DispatchNext(Action<MessageInPlace> handler)
     {
-        var next = new MessageInPlace(in _head, _offset++, _payload);
-        if (Count > 0) _payload = TakeFollowing(ref _following);
+        var next = new MessageInPlace(in _header, _offset++, _payload);
+        if (UndispatchedCount > 0) _payload = TakeNextPayload(ref _followingPayloads);
         handler(next);
     }
 
     /// <summary>Copies the next message and all remaining ones out of the response buffer.</summary>
-    public readonly GroupUpdate.Message CopyRemaining(out FollowingMessages others)
+    public readonly GroupUpdate.Message CopyRemaining(out BatchedMessageCursor others)
     {
-        var next = new MessageInPlace(in _head, _offset, _payload).ToMessage();
-        others = Count == 1 ? default : new FollowingMessages(next, _following.ToArray(), Count - 1);
+        var next = new MessageInPlace(in _header, _offset, _payload).ToMessage();
+        others = UndispatchedCount == 1 ? default : new BatchedMessageCursor(next, _followingPayloads.ToArray(), UndispatchedCount - 1);
         return next;
     }
 
     /// <summary>Consumes and returns the next payload from the encoded fields, which must contain one.</summary>
-    public static ReadOnlySpan<byte> TakeFollowing(scoped ref ReadOnlySpan<byte> fields)
+    public static ReadOnlySpan<byte> TakeNextPayload(scoped ref ReadOnlySpan<byte> fields)
     {
         var reader = new WireReader(fields);
         while (reader.Next() && reader.Field != GroupMessage.FollowingFieldNumber)

@@ -10,7 +10,7 @@ namespace Membership.Client;
 /// </example>
 public readonly ref struct MessageInPlace
 {
-    private readonly ref readonly GroupMessageHeader _first;
+    private readonly ref readonly GroupMessageHeader _firstHeader;
     private readonly uint _offset;
 
     /// <param name="first">The header of the first message in the event.</param>
@@ -18,7 +18,7 @@ public readonly ref struct MessageInPlace
     /// <param name="payload">This message's payload.</param>
     internal MessageInPlace(ref readonly GroupMessageHeader first, uint offset, ReadOnlySpan<byte> payload)
     {
-        _first = ref first;
+        _firstHeader = ref first;
         _offset = offset;
         Payload = payload;
     }
@@ -27,29 +27,29 @@ public readonly ref struct MessageInPlace
     public ReadOnlySpan<byte> Payload { get; }
 
     /// <summary>The sender, which is a member of the group at this position in the total order.</summary>
-    public Member Sender => _first.Sender;
+    public Member Sender => _firstHeader.Sender;
 
     /// <summary>The message's position in the total order.</summary>
-    public OrderPosition Position => _first.Position with { Index = _first.Position.Index + _offset };
+    public OrderPosition Position => _firstHeader.Position with { Index = _firstHeader.Position.Index + _offset };
 
     /// <summary>The delivery guarantee with which the message was delivered.</summary>
-    public DeliveryLevel Level => _first.Level;
+    public DeliveryLevel Level => _firstHeader.Level;
 
     /// <summary>The sending daemon's message counter.</summary>
-    public ulong Counter => _first.Counter + _offset;
+    public ulong Counter => _firstHeader.Counter + _offset;
 
     /// <summary>The number of the view in which the message was delivered.</summary>
-    public ulong ViewNumber => _first.ViewNumber;
+    public ulong ViewNumber => _firstHeader.ViewNumber;
 
     /// <summary>The connected daemon's monotonic clock at delivery, in nanoseconds.</summary>
-    public long DeliveredAtNs => _first.DeliveredAtNs;
+    public long DeliveredAtNs => _firstHeader.DeliveredAtNs;
 
     /// <summary>The message's position in the connected daemon's event stream. See <see cref="GroupUpdate.StreamPosition"/>.</summary>
-    public ulong StreamPosition => _first.StreamPosition + _offset;
+    public ulong StreamPosition => _firstHeader.StreamPosition + _offset;
 
     /// <summary>Copies the message so that it can be kept after the handler returns.</summary>
     public GroupUpdate.Message ToMessage() =>
-        new(Sender, Payloads.Copy(Payload), Position, Level, Counter, ViewNumber, DeliveredAtNs) { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
+        new(Sender, PayloadBuffers.Copy(Payload), Position, Level, Counter, ViewNumber, DeliveredAtNs) { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
 }
 
 /// <summary>A message's metadata: everything except its payload.</summary>

@@ -13,9 +13,9 @@ internal sealed class Outbox(MembershipClientOptions options)
     public const long WaitingBytesMax = 256L << 20;
 
     private readonly Lock _gate = new();
-    private readonly LinkedList<PendingSend> _waiting = new();   // A linked list, because thousands of waiters may cancel at once.
-    private readonly Queue<PendingSend> _ready = new();
-    private readonly Queue<PendingSend> _written = new();
+    private readonly LinkedList<PendingSend> _waitingForCapacity = new();   // A linked list, because thousands of waiters may cancel at once.
+    private readonly Queue<PendingSend> _readyToWrite = new();
+    private readonly Queue<PendingSend> _awaitingReceipt = new();
     private readonly List<PendingSend> _confirmed = [];   // Used only by the reader thread.
     private long _waitingBytes;
     private long _acceptedBytes;
@@ -26,7 +26,7 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         get
         {
-            lock (_gate) return _ready.Count + _written.Count;
+            lock (_gate) return _readyToWrite.Count + _awaitingReceipt.Count;
         }
     }
 
@@ -35,16 +35,16 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         lock (_gate)
         {
-            if (_waiting.Count == 0 && HasCapacity(send))
+            if (_waitingForCapacity.Count == 0 && HasCapacity(send))
             {
-                Accept(send);
+                AdmitToSendWindow(send);
                 return;
             }
-            bool isFull = _waiting.Count >= WaitingMessagesMax || (_waiting.Count > 0 && _waitingBytes + send.Bytes > WaitingBytesMax);
-            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_waiting.Count} messages ({_waitingBytes} bytes) are already queued. Await earlier sends before sending more.");
+            bool isFull = _waitingForCapacity.Count >= WaitingMessagesMax || (_waitingForCapacity.Count > 0 && _waitingBytes + send.PayloadBytes > WaitingBytesMax);
+            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_waitingForCapacity.Count} messages ({_waitingBytes} bytes) are already queued. Await earlier sends before sending more.");
             send.MarkWaiting();
-            send.WaitingNode = _waiting.AddLast(send);
-            _waitingBytes += send.Bytes;
+            send.WaitingListNode = _waitingForCapacity.AddLast(send);
+            _waitingBytes += send.PayloadBytes;
         }
     }
 
@@ -53,14 +53,14 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         lock (_gate)
         {
-            if (!_ready.TryPeek(out var first)) return null;
-            var request = new SendToGroup { Handle = first.Handle, Level = first.Level };
+            if (!_readyToWrite.TryPeek(out var first)) return null;
+            var request = new SendToGroup { Handle = first.GroupHandle, Level = first.Level };
             long bytes = 0;
-            while (_ready.TryPeek(out var next) && Fits(request, bytes, next))
+            while (_readyToWrite.TryPeek(out var next) && FitsInBatch(request, bytes, next))
             {
-                _ready.Dequeue();
-                _written.Enqueue(next);
-                bytes += next.Bytes;
+                _readyToWrite.Dequeue();
+                _awaitingReceipt.Enqueue(next);
+                bytes += next.PayloadBytes;
                 request.Payloads.Add(next.TakePayload());
             }
             return request;
@@ -68,13 +68,13 @@ internal sealed class Outbox(MembershipClientOptions options)
     }
 
     /// <summary>Confirms delivery of the oldest written message and the given number of following ones. Sends that the caller must still resume are added to <paramref name="toResume"/>. Returns false if fewer messages are outstanding. Calls to this method and <see cref="FailOldest"/> must not overlap.</summary>
-    public bool Confirm(in GroupReceipt first, uint following, List<PendingSend> toResume)
+    public bool ConfirmDelivery(in GroupReceipt first, uint following, List<PendingSend> toResume)
     {
         TakeOldest(1L + following);
         uint offset = 0;
         foreach (var send in _confirmed)
         {
-            send.Confirm(first with { Position = first.Position with { Index = first.Position.Index + offset }, Counter = first.Counter + offset }, toResume);
+            send.ConfirmDelivery(first with { Position = first.Position with { Index = first.Position.Index + offset }, Counter = first.Counter + offset }, toResume);
             offset++;
         }
         bool areExpected = offset > following;
@@ -103,11 +103,11 @@ internal sealed class Outbox(MembershipClientOptions options)
         PendingSend[] inDoubt, unsent;
         lock (_gate)
         {
-            inDoubt = [.. _written];
-            unsent = [.. _ready, .. _waiting];
-            _written.Clear();
-            _ready.Clear();
-            _waiting.Clear();
+            inDoubt = [.. _awaitingReceipt];
+            unsent = [.. _readyToWrite, .. _waitingForCapacity];
+            _awaitingReceipt.Clear();
+            _readyToWrite.Clear();
+            _waitingForCapacity.Clear();
             _waitingBytes = _acceptedBytes = 0;
         }
         foreach (var send in inDoubt) send.Fail(new GroupSendException(cause.Reason, true, $"{cause.Message} The message was in flight; it is not known whether it was delivered.", cause));
@@ -119,17 +119,17 @@ internal sealed class Outbox(MembershipClientOptions options)
     {
         lock (_gate)
         {
-            if (send.WaitingNode is { List: not null } waiterNode)
+            if (send.WaitingListNode is { List: not null } waiterNode)
             {
-                _waiting.Remove(waiterNode);
-                _waitingBytes -= send.Bytes;
+                _waitingForCapacity.Remove(waiterNode);
+                _waitingBytes -= send.PayloadBytes;
                 return true;
             }
-            if (!_ready.Contains(send)) return false;
-            PendingSend[] others = [.. _ready.Where(other => other != send)];
-            _ready.Clear();
-            foreach (var other in others) _ready.Enqueue(other);
-            _acceptedBytes -= send.Bytes;
+            if (!_readyToWrite.Contains(send)) return false;
+            PendingSend[] others = [.. _readyToWrite.Where(other => other != send)];
+            _readyToWrite.Clear();
+            foreach (var other in others) _readyToWrite.Enqueue(other);
+            _acceptedBytes -= send.PayloadBytes;
             AdmitWaiting();
             return true;
         }
@@ -140,9 +140,9 @@ internal sealed class Outbox(MembershipClientOptions options)
         _confirmed.Clear();
         lock (_gate)
         {
-            while (_confirmed.Count < count && _written.TryDequeue(out var send))
+            while (_confirmed.Count < count && _awaitingReceipt.TryDequeue(out var send))
             {
-                _acceptedBytes -= send.Bytes;
+                _acceptedBytes -= send.PayloadBytes;
                 _confirmed.Add(send);
             }
             AdmitWaiting();
@@ -151,29 +151,29 @@ internal sealed class Outbox(MembershipClientOptions options)
 
     private bool HasCapacity(PendingSend next)
     {
-        int accepted = _ready.Count + _written.Count;
+        int accepted = _readyToWrite.Count + _awaitingReceipt.Count;
         ulong limit = Math.Min((ulong)options.GroupOutstandingMax, _windowMessages);
-        return (ulong)accepted < limit && (accepted == 0 || _acceptedBytes + next.Bytes <= options.GroupOutstandingBytesMax);
+        return (ulong)accepted < limit && (accepted == 0 || _acceptedBytes + next.PayloadBytes <= options.GroupOutstandingBytesMax);
     }
 
-    private void Accept(PendingSend send)
+    private void AdmitToSendWindow(PendingSend send)
     {
-        _ready.Enqueue(send);
-        _acceptedBytes += send.Bytes;
-        send.Accept();
+        _readyToWrite.Enqueue(send);
+        _acceptedBytes += send.PayloadBytes;
+        send.MarkAdmitted();
     }
 
     private void AdmitWaiting()
     {
-        while (_waiting.First is { Value: var next } && HasCapacity(next))
+        while (_waitingForCapacity.First is { Value: var next } && HasCapacity(next))
         {
-            _waiting.RemoveFirst();
-            _waitingBytes -= next.Bytes;
-            Accept(next);
+            _waitingForCapacity.RemoveFirst();
+            _waitingBytes -= next.PayloadBytes;
+            AdmitToSendWindow(next);
         }
     }
 
-    private static bool Fits(SendToGroup request, long bytes, PendingSend next) =>
+    private static bool FitsInBatch(SendToGroup request, long bytes, PendingSend next) =>
         request.Payloads.Count == 0
-        || (next.Handle == request.Handle && next.Level == request.Level && bytes + next.Bytes <= MembershipClientOptions.GroupBatchBytes);
+        || (next.GroupHandle == request.Handle && next.Level == request.Level && bytes + next.PayloadBytes <= MembershipClientOptions.GroupBatchBytes);
 }

@@ -40,9 +40,9 @@ internal readonly ref struct SessionEvent
 /// <summary>Decodes messages and receipts without allocating protobuf objects, and remembers the fields that the daemon sends only once.</summary>
 internal sealed class SessionDecoder
 {
-    private string _messageRing = "";
-    private string _receiptRing = "";
-    private byte[] _receiptRingBytes = [];
+    private string _messageRingId = "";
+    private string _receiptRingId = "";
+    private byte[] _receiptRingIdBytes = [];
     private Member _sender;
     private byte[] _senderBytes = [];
 
@@ -65,14 +65,14 @@ internal sealed class SessionDecoder
                 case GroupMessage.CounterFieldNumber: counter = fields.Number; break;
                 case GroupMessage.LevelFieldNumber: level = (DeliveryLevel)fields.Number; break;
                 case GroupMessage.PayloadFieldNumber: payload = fields.Bytes; break;
-                case GroupMessage.RingIdFieldNumber: _messageRing = Encoding.UTF8.GetString(fields.Bytes); break;
+                case GroupMessage.RingIdFieldNumber: _messageRingId = Encoding.UTF8.GetString(fields.Bytes); break;
                 case GroupMessage.SeqFieldNumber: seq = fields.Number; break;
                 case GroupMessage.IndexFieldNumber: index = (uint)fields.Number; break;
                 case GroupMessage.ViewNumberFieldNumber: view = fields.Number; break;
                 case GroupMessage.FollowingFieldNumber: (begin, end) = (count++ == 0 ? at : begin, sessionEvent.Body.Length - fields.Left); break;
             }
         }
-        var head = new GroupMessageHeader(sender, new OrderPosition(_messageRing, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position);
+        var head = new GroupMessageHeader(sender, new OrderPosition(_messageRingId, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position);
         return new MessageBatch(handle, head, payload, sessionEvent.Body[begin..end], 1 + count);
     }
 
@@ -89,7 +89,7 @@ internal sealed class SessionDecoder
             switch (fields.Field)
             {
                 case V1.Receipt.CounterFieldNumber: counter = fields.Number; break;
-                case V1.Receipt.RingIdFieldNumber: ReadReceiptRing(fields.Bytes); break;
+                case V1.Receipt.RingIdFieldNumber: ReadReceiptRingId(fields.Bytes); break;
                 case V1.Receipt.SeqFieldNumber: seq = fields.Number; break;
                 case V1.Receipt.IndexFieldNumber: index = (uint)fields.Number; break;
                 case V1.Receipt.TNsFieldNumber: time = (long)fields.Number; break;
@@ -97,7 +97,7 @@ internal sealed class SessionDecoder
                 case V1.Receipt.FailureFieldNumber: return null;
             }
         }
-        return new GroupReceipt(new OrderPosition(_receiptRing, seq, index), counter, time);
+        return new GroupReceipt(new OrderPosition(_receiptRingId, seq, index), counter, time);
     }
 
     // The last sender is cached, because consecutive messages usually have the same sender.
@@ -119,9 +119,9 @@ internal sealed class SessionDecoder
         return _sender = new Member(node, pid, session);
     }
 
-    private void ReadReceiptRing(ReadOnlySpan<byte> ring)
+    private void ReadReceiptRingId(ReadOnlySpan<byte> ring)
     {
-        if (ring.SequenceEqual(_receiptRingBytes)) return;
-        (_receiptRingBytes, _receiptRing) = (ring.ToArray(), Encoding.UTF8.GetString(ring));
+        if (ring.SequenceEqual(_receiptRingIdBytes)) return;
+        (_receiptRingIdBytes, _receiptRingId) = (ring.ToArray(), Encoding.UTF8.GetString(ring));
     }
 }

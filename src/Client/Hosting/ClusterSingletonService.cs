@@ -42,7 +42,7 @@ internal sealed partial class ClusterSingletonService<T>(
     private async Task RunAsync(HeldLock held, CancellationToken stoppingToken)
     {
         LogStarted(logger, name, held.FencingToken);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.NewLostToken(), stoppingToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.CreateIndependentLostToken(), stoppingToken);
         try
         {
             var scope = scopes.CreateAsyncScope();

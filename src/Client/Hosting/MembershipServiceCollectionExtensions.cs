@@ -40,11 +40,11 @@ public static class MembershipServiceCollectionExtensions
 
         options.ValidateOnStart();
         services.AddSingleton<IValidateOptions<MembershipClientOptions>, OptionsValidator>();
-        services.TryAddSingleton<MembershipHealth>();
+        services.TryAddSingleton<MembershipHealthProbe>();
         services.AddSingleton(static provider => MembershipClient.Create(provider.GetRequiredService<IOptions<MembershipClientOptions>>().Value));
         services.AddHealthChecks()
-            .Add(new HealthCheckRegistration(ConnectedCheck, static provider => new ConnectedHealthCheck(provider.GetRequiredService<MembershipHealth>()), null, null))
-            .Add(new HealthCheckRegistration(QuorateCheck, static provider => new QuorateHealthCheck(provider.GetRequiredService<MembershipHealth>()), null, [ReadyTag]));
+            .Add(new HealthCheckRegistration(ConnectedCheck, static provider => new ConnectedHealthCheck(provider.GetRequiredService<MembershipHealthProbe>()), null, null))
+            .Add(new HealthCheckRegistration(QuorateCheck, static provider => new QuorateHealthCheck(provider.GetRequiredService<MembershipHealthProbe>()), null, [ReadyTag]));
         return services;
     }
 

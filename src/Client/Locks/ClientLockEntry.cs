@@ -9,7 +9,7 @@ internal sealed record LockRequestSpec(string Name, LockMode Mode)
     public bool NoWait { get; init; }
 
     /// <summary>The number of clients that may hold the lock exclusively at once (the semaphore size).</summary>
-    public int Slots { get; init; } = 1;
+    public int SemaphoreSlots { get; init; } = 1;
 
     /// <summary>For deadlock detection: the request number of the first lock of the same unit of work, or 0 if there is none.</summary>
     public ulong ParentRequest { get; init; }
@@ -19,14 +19,14 @@ internal sealed record LockRequestSpec(string Name, LockMode Mode)
 
     /// <summary>Converts the parameters to the protocol message for the daemon.</summary>
     public LockAcquire ToRequest(ulong number, bool allowCaching) =>
-        new() { Request = number, Name = Name, Mode = Mode, NoWait = NoWait, Keeps = allowCaching, Slots = (uint)Slots, Besides = ParentRequest };
+        new() { Request = number, Name = Name, Mode = Mode, NoWait = NoWait, Keeps = allowCaching, Slots = (uint)SemaphoreSlots, Besides = ParentRequest };
 }
 
 /// <summary>The result of an acquire request. If both values are null, the session ended and the request must be repeated on a new one.</summary>
 internal readonly record struct LockOutcome(IReadOnlyList<HeldLock>? Held, LockRefused? Refused);
 
 /// <summary>The client-side state of one requested lock.</summary>
-internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumable
+internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumableWaiter
 {
     private readonly TaskCompletionSource<(bool IsGranted, LockRefused? Refused)> _completion = new();
     private uint _acquisitionLimit;      // The number of acquisitions that the grant allows.
@@ -35,17 +35,17 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumable
     public LockRequestSpec Spec { get; } = spec;
 
     /// <summary>The grant's fencing token, or null if the lock has not been granted yet.</summary>
-    public ulong? Token { get; private set; }
+    public ulong? FencingToken { get; private set; }
 
     /// <summary>The timestamp at which this client received the grant.</summary>
     public long GrantedAt { get; private set; }
 
     public ReadOnlyMemory<byte> Value { get; set; }
 
-    public bool IsInDoubt { get; set; }
+    public bool IsValueInDoubt { get; set; }
 
     /// <summary>Whether this client wrote <see cref="Value"/>.</summary>
-    public bool IsWritten { get; set; }
+    public bool HasWrittenValue { get; set; }
 
     /// <summary>Whether the daemon had no capacity for the write of <see cref="Value"/>, so that it must be sent again.</summary>
     public bool NeedsValueResend { get; set; }
@@ -54,12 +54,12 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumable
     public bool IsGranted { get; set; }
 
     /// <summary>The handle that is using the lock, or null if the lock is only cached.</summary>
-    public HeldLock? Holder { get; private set; }
+    public HeldLock? ActiveHandle { get; private set; }
 
     public long CachedSince { get; set; }
 
     /// <summary>Whether another client has requested the lock and gets it next.</summary>
-    public bool IsWanted { get; set; }
+    public bool IsWantedByOtherClient { get; set; }
 
     /// <summary>Whether the grant allows another local acquisition, either with a higher token or in a shared mode.</summary>
     public bool CanReacquire => Spec.Mode != LockMode.Exclusive || _acquisitionCount < _acquisitionLimit;
@@ -67,20 +67,20 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumable
     /// <summary>Completes when the request is granted or rejected. If it is neither granted nor has a rejection, the session ended.</summary>
     public Task<(bool IsGranted, LockRefused? Refused)> Completion => _completion.Task;
 
-    public void RecordGrant(LockGranted granted, long now) => (Token, GrantedAt, _acquisitionLimit, Value, IsInDoubt) = (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt);
+    public void RecordGrant(LockGranted granted, long now) => (FencingToken, GrantedAt, _acquisitionLimit, Value, IsValueInDoubt) = (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt);
 
     /// <summary>Discards a grant that was never used and may no longer be valid.</summary>
-    public void ForgetGrant() => Token = null;
+    public void ForgetGrant() => FencingToken = null;
 
     /// <summary>Starts an acquisition under the current grant and returns its handle.</summary>
     public HeldLock CreateHandle(LockSession session, ulong request)
     {
-        var token = Token!.Value + (Spec.Mode == LockMode.Exclusive ? _acquisitionCount++ : 0);   // The token is set, because only a granted lock can be held.
-        return Holder = new HeldLock(session, request, this, token);
+        var token = FencingToken!.Value + (Spec.Mode == LockMode.Exclusive ? _acquisitionCount++ : 0);   // The token is set, because only a granted lock can be held.
+        return ActiveHandle = new HeldLock(session, request, this, token);
     }
 
     /// <summary>Ends the current acquisition and records when the lock became idle.</summary>
-    public void ReleaseHandle(long now) => (Holder, CachedSince) = (null, now);
+    public void ReleaseHandle(long now) => (ActiveHandle, CachedSince) = (null, now);
 
     /// <summary>Completes the request as granted and resumes the caller.</summary>
     public void Resume(bool inline)

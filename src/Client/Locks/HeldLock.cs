@@ -13,9 +13,9 @@ public sealed class HeldLock : IAsyncDisposable
     public const int ValueBytesMax = 256;
 
     private readonly LockSession _session;
-    private readonly ulong _request;
+    private readonly ulong _requestNumber;
 
-    internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) => (_session, _request, Entry, FencingToken) = (session, request, entry, token);
+    internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) => (_session, _requestNumber, Entry, FencingToken) = (session, request, entry, token);
 
     /// <summary>The name of the lock.</summary>
     public string Name => Entry.Spec.Name;
@@ -35,21 +35,21 @@ public sealed class HeldLock : IAsyncDisposable
     /// <remarks>
     /// Each lock has its own token, so a slow callback does not delay the notification for other locks. Cancellation does not depend on the thread pool; callbacks run on SDK threads. An exception from a callback is reported through <see cref="ClientTelemetry"/>.
     /// </remarks>
-    public CancellationToken Lost => _session.GetLostToken(_request, this);
+    public CancellationToken Lost => _session.GetLostToken(_requestNumber, this);
 
     /// <summary>
     /// Whether the lock is held at this instant. It checks the lease against the clock, so it is correct even right after a process pause. The lock can be lost at any time after the check. To prove that the lock was held at some moment, take the timestamp first and then read this property.
     /// </summary>
-    public bool IsHeld => _session.IsHeld(_request, this);
+    public bool IsHeld => _session.IsHeld(_requestNumber, this);
 
     /// <summary>The value last stored with <see cref="Write"/>. Empty if none was stored since the lock last had no holder or waiter.</summary>
     public ReadOnlyMemory<byte> Value => Entry.Value;
 
     /// <summary>Whether <see cref="Value"/> may be stale, because an exclusive holder was lost after it was written and may have been about to update it.</summary>
-    public bool IsValueInDoubt => Entry.IsInDoubt;
+    public bool IsValueInDoubt => Entry.IsValueInDoubt;
 
     /// <summary>The remaining time for which the lock is guaranteed to be held, or zero if it is not held.</summary>
-    internal TimeSpan RemainingLease => _session.GetRemainingLease(_request, this);
+    internal TimeSpan RemainingLease => _session.GetRemainingLease(_requestNumber, this);
 
     /// <summary>The internal error that ended the lock's session. Null if the session is active or ended for another reason.</summary>
     internal MembershipException? InternalError => _session.Failure is { Reason: MembershipReason.Internal } failure ? failure : null;
@@ -57,10 +57,10 @@ public sealed class HeldLock : IAsyncDisposable
     internal ClientLockEntry Entry { get; }
 
     /// <summary>The loss notifications, created on first use. Guarded by the session's lock.</summary>
-    internal LossSignals? Loss { get; set; }
+    internal LockLossSignals? LossSignals { get; set; }
 
     /// <summary>Whether the lock was lost, as opposed to released.</summary>
-    internal bool IsLost => _session.HasLost(_request, this);
+    internal bool IsLost => _session.HasLostLock(_requestNumber, this);
 
     /// <summary>Stores a value for the lock's next holder; anyone can see it with <see cref="LockClient.ListAsync"/>. The value is kept while the lock has a holder or waiter. Not allowed on a reader lock.</summary>
     /// <param name="value">The value, at most <see cref="ValueBytesMax"/> bytes.</param>
@@ -69,7 +69,7 @@ public sealed class HeldLock : IAsyncDisposable
     {
         if (value.Length > ValueBytesMax) throw new ArgumentException($"a lock value must be at most {ValueBytesMax} bytes", nameof(value));
         if (Entry.Spec.Mode != V1.LockMode.Exclusive) throw new InvalidOperationException($"{Name} is held as a reader lock, so its value cannot be written");
-        if (!_session.Write(_request, this, value.ToArray())) throw CreateNotHeldException();
+        if (!_session.WriteLockValue(_requestNumber, this, value.ToArray())) throw CreateNotHeldException();
     }
 
     /// <summary>
@@ -82,7 +82,7 @@ public sealed class HeldLock : IAsyncDisposable
     {
         LockClient.ValidateName(name);
         if (!IsHeld) throw CreateNotHeldException();
-        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive) { ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _request };
+        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive) { ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber };
         var outcome = await _session.AcquireAsync([spec], cancellationToken).ConfigureAwait(false);
         return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused) : outcome.Held is [var held] ? held : throw CreateNotHeldException();
     }
@@ -90,19 +90,19 @@ public sealed class HeldLock : IAsyncDisposable
     /// <summary>Releases the lock and returns immediately. By default the client caches the lock until another client requests it, so that reacquiring it needs no message.</summary>
     public ValueTask DisposeAsync()
     {
-        _session.Release(_request, this);
+        _session.Release(_requestNumber, this);
         return ValueTask.CompletedTask;
     }
 
     /// <summary>Creates a token like <see cref="Lost"/> that callbacks registered on <see cref="Lost"/> cannot delay.</summary>
-    internal CancellationToken NewLostToken()
+    internal CancellationToken CreateIndependentLostToken()
     {
         var source = new CancellationTokenSource();
         return TryCancelOnLoss(source) ? source.Token : new CancellationToken(canceled: true);
     }
 
     /// <summary>Arranges for the source to be canceled when this lock is lost. Returns false if it is already lost.</summary>
-    internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_request, this, source);
+    internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_requestNumber, this, source);
 
     private MembershipException CreateNotHeldException() => new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
 }

@@ -13,7 +13,7 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
         _locks = locks;
 
         // Register with every lock, because one that is released individually no longer reports a loss.
-        _lost = new Lazy<CancellationToken>(CreateLost);
+        _lost = new Lazy<CancellationToken>(CreateLostToken);
     }
 
     /// <inheritdoc/>
@@ -40,7 +40,7 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
         foreach (var held in _locks) await held.DisposeAsync().ConfigureAwait(false);
     }
 
-    private CancellationToken CreateLost()
+    private CancellationToken CreateLostToken()
     {
         var source = new CancellationTokenSource();
         return _locks.All(held => held.TryCancelOnLoss(source)) ? source.Token : new CancellationToken(canceled: true);

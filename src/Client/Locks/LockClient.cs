@@ -20,7 +20,7 @@ public sealed class LockClient : IAsyncDisposable
     public const int NameBytesMax = 255;
 
     private readonly LockService.LockServiceClient _service;
-    private readonly LockDaemons _daemons;
+    private readonly LockDaemonSelector _daemons;
     private readonly MembershipClient _client;
     private readonly MembershipClientOptions _options;
     private readonly Func<Random> _random;
@@ -28,7 +28,7 @@ public sealed class LockClient : IAsyncDisposable
     private LockSession? _session;
     private bool _isClosed;
 
-    internal LockClient(LockService.LockServiceClient service, LockDaemons daemons, MembershipClient client, MembershipClientOptions options, Func<Random> random) =>
+    internal LockClient(LockService.LockServiceClient service, LockDaemonSelector daemons, MembershipClient client, MembershipClientOptions options, Func<Random> random) =>
         (_service, _daemons, _client, _options, _random) = (service, daemons, client, options, random);
 
     /// <summary>The maximum number of locks that can be acquired in one call.</summary>
@@ -105,13 +105,13 @@ public sealed class LockClient : IAsyncDisposable
     public async Task ElectAsync(string name, Func<HeldLock, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
-        var errors = new InternalErrorSeries(_options);
+        var errors = new InternalErrorRetryBudget(_options);
         while (true)
         {
             var held = await AcquireLeadershipAsync(name, cancellationToken).ConfigureAwait(false);
             await using (held.ConfigureAwait(false))
             {
-                using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.NewLostToken(), cancellationToken);
+                using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.CreateIndependentLostToken(), cancellationToken);
                 try
                 {
                     await lead(held, linked.Token).ConfigureAwait(false);
@@ -124,7 +124,7 @@ public sealed class LockClient : IAsyncDisposable
             }
 
             if (held.InternalError is not { } failure) continue;
-            errors.Add(_options.TimeProvider.GetElapsedTime(0));
+            errors.RecordError(_options.TimeProvider.GetElapsedTime(0));
             if (errors.IsExhausted) throw failure;
         }
     }
@@ -173,7 +173,7 @@ public sealed class LockClient : IAsyncDisposable
         var all = await ListAsync(null, cancellationToken).ConfigureAwait(false);
         LockSession? session;
         lock (_gate) session = _session;
-        return WaitForGraph.Explain(name, all, session?.FindOwnEntry(all.Locks), session?.GetElectionNames() ?? []);
+        return WaitForGraph.ExplainUnavailableLock(name, all, session?.FindOwnEntry(all.Locks), session?.GetElectionNames() ?? []);
     }
 
     /// <summary>Releases all locks and prevents further acquires. Disposing the <see cref="MembershipClient"/> calls this method.</summary>
@@ -206,7 +206,7 @@ public sealed class LockClient : IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(slots, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(slots, ushort.MaxValue);
-        return new LockRequestSpec(name, LockMode.Exclusive) { Slots = slots };
+        return new LockRequestSpec(name, LockMode.Exclusive) { SemaphoreSlots = slots };
     }
 
     private static LockRequestSpec[] CreateSpecs(IReadOnlyCollection<string> names, bool noWait)

@@ -6,20 +6,20 @@ namespace Membership.Client;
 /// <content>Migration of a lock session from one daemon to another.</content>
 internal sealed partial class LockSession
 {
-    private readonly InternalErrorSeries _internalErrors;
-    private LockCall? _previousCall;               // The call being left. It is closed when the new daemon has all the locks.
+    private readonly InternalErrorRetryBudget _internalErrors;
+    private LockSessionCall? _previousCall;               // The call being left. It is closed when the new daemon has all the locks.
     private long _lastRenewalToPreviousAt;                    // The timestamp of the last renewal sent to the previous daemon.
     private HashSet<ulong>? _resumedLocks;     // During a migration: the locks that the new daemon reports as held.
     private int _migrationAttempts;                      // Migration attempts since a daemon last hosted the session.
-    private int _untriedDaemons;                 // The number of daemons not yet tried.
-    private LockCall? _nextCall;                 // A call to another daemon that has not responded yet. The stopping daemon keeps serving the session until it does.
+    private int _untriedDaemonCount;                 // The number of daemons not yet tried.
+    private LockSessionCall? _nextCall;                 // A call to another daemon that has not responded yet. The stopping daemon keeps serving the session until it does.
     private Task? _warmUp;                // The warm-up of the next daemon.
 
     /// <summary>Whether the session ended because successive daemons failed with internal errors.</summary>
     public bool HasGivenUp => _internalErrors.IsExhausted;
 
     /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>
-    public void OnOpened(LockCall call)
+    public void OnOpened(LockSessionCall call)
     {
         lock (_gate)
         {
@@ -32,14 +32,14 @@ internal sealed partial class LockSession
     {
         lock (_gate)
         {
-            if (_nextCall is null && _resumedLocks is null && CanMigrate(out _)) OpenNext(_daemons.Count - 1);
+            if (_nextCall is null && _resumedLocks is null && CanMigrate(out _)) OpenCallToNextDaemon(_daemons.Count - 1);
         }
     }
 
-    private void OpenNext(int others)
+    private void OpenCallToNextDaemon(int others)
     {
         _daemons.SelectNext();
-        (_nextCall, _untriedDaemons) = (others > 0 ? OpenCall() : null, others - 1);   // Stop after all other daemons; the next would be the current one.
+        (_nextCall, _untriedDaemonCount) = (others > 0 ? OpenCall() : null, others - 1);   // Stop after all other daemons; the next would be the current one.
     }
 
     /// <summary>Abandons the current daemon and resumes the session on the next. Returns false if there is no other daemon or no time left.</summary>
@@ -51,7 +51,7 @@ internal sealed partial class LockSession
             if (_nextCall is null) _daemons.SelectNext();
             var next = _nextCall ?? OpenCall();
             if (_previousCall is null) _call.RenewLease(_lastRenewalToPreviousAt = _time.GetTimestamp());   // This last renewal must cover the whole migration.
-            next.Resume(name);
+            next.ResumeSession(name);
             foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();   // These grants have not been used yet.
             if (_previousCall is null) _previousCall = _call;
             else _call.Abort();
@@ -61,13 +61,13 @@ internal sealed partial class LockSession
     }
 
     /// <summary>Accepts a lease from the previous daemon for a renewal sent before the migration. This is safe because the new daemon allows for such a lease and grants the locks to no one else before it expires.</summary>
-    private void AcceptLeaseFromPrevious(LockTime time)
+    private void AcceptLeaseFromPreviousDaemon(LockTime time)
     {
         if (_hasEnded || (long)time.Sent > _lastRenewalToPreviousAt || RemainingLease <= TimeSpan.Zero) return;
         var run = TimeSpan.FromMilliseconds(time.RunMs);
         if (run - _time.GetElapsedTime((long)time.Sent) <= RemainingLease) return;   // No extension: the previous daemon has already handed the session over.
         (_leaseStartedAt, _leaseDuration) = ((long)time.Sent, run);
-        if (_granted > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
+        if (_grantedLockCount > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
     }
 
     /// <summary>Counts an internal error and returns true at the limit. Otherwise a session that holds locks would migrate between failing daemons forever.</summary>
@@ -76,7 +76,7 @@ internal sealed partial class LockSession
         lock (_gate)
         {
             if (failure.Reason is not MembershipReason.Internal) return false;
-            _internalErrors.Add(_time.GetElapsedTime(0));
+            _internalErrors.RecordError(_time.GetElapsedTime(0));
             return _internalErrors.IsExhausted;
         }
     }
@@ -84,7 +84,7 @@ internal sealed partial class LockSession
     private bool CanMigrate([NotNullWhen(true)] out string? name)
     {
         name = (_previousCall ?? _call).SessionName;
-        return !_hasEnded && !_isClosing && _daemons.Count > 1 && name is not null && (_granted > 0 || _migrationAttempts < _daemons.Count);
+        return !_hasEnded && !_isClosing && _daemons.Count > 1 && name is not null && (_grantedLockCount > 0 || _migrationAttempts < _daemons.Count);
     }
 
     /// <summary>Completes a migration after the new daemon has reported the session's locks. Repeats pending requests, or ends the session if a held lock is missing.</summary>
@@ -95,7 +95,7 @@ internal sealed partial class LockSession
             if (_resumedLocks is not { } found) return;
 
             // Abort on the thread pool: closing a call is slow on a busy host, and lease renewals wait for this lock.
-            if (_previousCall is { } left) _ = Task.Run(() => BackgroundWork.Run(left.Abort));
+            if (_previousCall is { } left) _ = Task.Run(() => BackgroundWork.RunAndReportFailure(left.Abort));
             (_previousCall, _resumedLocks, _migrationAttempts, _warmUp) = (null, null, 0, BackgroundWork.Start(_daemons.WarmUpNextAsync));
             if (_locks.All(entry => !entry.Value.IsGranted || found.Contains(entry.Key)))
             {
@@ -103,11 +103,11 @@ internal sealed partial class LockSession
                 foreach (var (request, entry) in _locks)
                 {
                     if (!found.Contains(request)) Send(CreateAcquireRequest([(request, entry)]));
-                    else if (entry.IsWanted) SendUse(request);
-                    if (entry.IsWritten) Write(request, entry);
+                    else if (entry.IsWantedByOtherClient) SendLockInUse(request);
+                    if (entry.HasWrittenValue) WriteLockValue(request, entry);
                 }
 
-                _call.Wake();
+                _call.WakeWriter();
                 return;
             }
         }
@@ -115,11 +115,11 @@ internal sealed partial class LockSession
         Terminate(null);
     }
 
-    private LockCall OpenCall(TimeSpan? pause = null) => new(_daemons.Current, this, _options, _daemons.FastPath, _daemons.Count > 1, pause ?? _options.ReconnectDelayMin);
+    private LockSessionCall OpenCall(TimeSpan? pause = null) => new(_daemons.CurrentService, this, _options, _daemons.FastPathAddress, _daemons.Count > 1, pause ?? _options.ReconnectDelayMin);
 
     private void AbortCalls()
     {
-        LockCall?[] all;
+        LockSessionCall?[] all;
         lock (_gate) all = [_previousCall, _nextCall, _call];
         foreach (var call in all) call?.Abort();
     }

@@ -17,26 +17,26 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly MembershipClientOptions _options;
     private readonly TimeProvider _time;
-    private readonly LockDaemons _daemons;
+    private readonly LockDaemonSelector _daemons;
     private readonly Dictionary<ulong, ClientLockEntry> _locks = [];
-    private readonly Dictionary<(string Name, LockMode Mode), ulong> _cached = [];
-    private readonly List<ClientLockEntry> _toResume = [];   // Newly granted requests whose callers must be resumed.
-    private readonly RequestNumbers _numbers = new();
+    private readonly Dictionary<(string Name, LockMode Mode), ulong> _cachedLocks = [];
+    private readonly List<ClientLockEntry> _grantsToResume = [];   // Newly granted requests whose callers must be resumed.
+    private readonly LockRequestNumberGenerator _requestNumbers = new();
     private readonly CancellationTokenSource _leaseExpiry;   // Fires when the lease expires.
-    private LockCall _call;
+    private LockSessionCall _call;
     private long _leaseStartedAt;        // The send timestamp of the latest renewal that got a response.
     private TimeSpan _leaseDuration;      // The lease duration, counted from that timestamp.
     private TimeSpan _renewalInterval = LeaseRenewalInterval.Minimum;
     private Task _lostCallbacks = Task.CompletedTask;
-    private int _granted;
+    private int _grantedLockCount;
     private bool _hasEnded;
     private bool _isClosing;
 
-    public LockSession(LockDaemons daemons, MembershipClientOptions options)
+    public LockSession(LockDaemonSelector daemons, MembershipClientOptions options)
     {
         (_daemons, _options, _time) = (daemons, options, options.TimeProvider);
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
-        _internalErrors = new InternalErrorSeries(options);
+        _internalErrors = new InternalErrorRetryBudget(options);
         _leaseExpiry.Token.UnsafeRegister(static session => ((LockSession)session!).Terminate(null), this);
         InitialDaemonIndex = _daemons.CurrentIndex;
         lock (_gate) _call = OpenCall(TimeSpan.Zero);
@@ -51,7 +51,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemons.CurrentIndex"/>.</summary>
+    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemonSelector.CurrentIndex"/>.</summary>
     public int InitialDaemonIndex { get; }
 
     /// <summary>Whether the daemon has responded on the current call.</summary>
@@ -72,8 +72,8 @@ internal sealed partial class LockSession : IAsyncDisposable
             for (var i = 0; i < wanted.Length; i++)
             {
                 var spec = i == 0 ? specs[0] : specs[i] with { ParentRequest = wanted[0].Request };
-                if (_cached.TryGetValue((spec.Name, spec.Mode), out var own)) ReleaseToDaemon(own);   // Release the cached lock first, or the request would wait for itself.
-                var request = _numbers.Next(spec);
+                if (_cachedLocks.TryGetValue((spec.Name, spec.Mode), out var own)) ReleaseToDaemon(own);   // Release the cached lock first, or the request would wait for itself.
+                var request = _requestNumbers.Next(spec);
                 wanted[i] = (request, _locks[request] = new ClientLockEntry(spec));
             }
         }
@@ -95,7 +95,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             throw;
         }
 
-        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.Holder!), null);   // The holders are set, because only this caller can release them.
+        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.ActiveHandle!), null);   // The holders are set, because only this caller can release them.
     }
 
     public void Release(ulong request, HeldLock held)
@@ -105,18 +105,18 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (_hasEnded || !IsHolder(request, held)) return;
             var entry = held.Entry;
             entry.ReleaseHandle(_time.GetTimestamp());
-            if (entry.IsWanted || !IsCacheable(entry.Spec) || !entry.CanReacquire || _cached.Count >= CachedLocksMax || !_cached.TryAdd((entry.Spec.Name, entry.Spec.Mode), request)) ReleaseToDaemon(request);
+            if (entry.IsWantedByOtherClient || !IsCacheable(entry.Spec) || !entry.CanReacquire || _cachedLocks.Count >= CachedLocksMax || !_cachedLocks.TryAdd((entry.Spec.Name, entry.Spec.Mode), request)) ReleaseToDaemon(request);
         }
     }
 
     /// <summary>Writes the lock's value. Returns false if the handle no longer holds the lock.</summary>
-    public bool Write(ulong request, HeldLock held, byte[] value)
+    public bool WriteLockValue(ulong request, HeldLock held, byte[] value)
     {
         lock (_gate)
         {
             if (!IsHeld(request, held)) return false;
-            (held.Entry.Value, held.Entry.IsInDoubt, held.Entry.IsWritten) = (value, false, true);
-            Write(request, held.Entry);
+            (held.Entry.Value, held.Entry.IsValueInDoubt, held.Entry.HasWrittenValue) = (value, false, true);
+            WriteLockValue(request, held.Entry);
             return true;
         }
     }
@@ -132,7 +132,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     }
 
     /// <summary>Returns whether the handle lost its lock without having released it.</summary>
-    public bool HasLost(ulong request, HeldLock held)
+    public bool HasLostLock(ulong request, HeldLock held)
     {
         lock (_gate) return (_hasEnded || RemainingLease <= TimeSpan.Zero) && IsHolder(request, held);
     }
@@ -142,9 +142,9 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            var known = held.Loss?.ExistingToken;
+            var known = held.LossSignals?.LostTokenIfCreated;
             if (!IsHolder(request, held)) return known ?? CancellationToken.None;   // The lock was released.
-            if (!_hasEnded) return known ?? (held.Loss ??= new LossSignals()).CreateLostToken();
+            if (!_hasEnded) return known ?? (held.LossSignals ??= new LockLossSignals()).CreateLostToken();
 
             // Tokens are cancelled on several threads. A caller that has seen the loss of one lock must see that of all.
             return known is { IsCancellationRequested: true } cancelled ? cancelled : new CancellationToken(true);
@@ -157,7 +157,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate)
         {
             if (!IsHolder(request, held)) return true;   // A released lock is never lost.
-            if (!_hasEnded) (held.Loss ??= new LossSignals()).Add(source);
+            if (!_hasEnded) (held.LossSignals ??= new LockLossSignals()).Add(source);
             return !_hasEnded;
         }
     }
@@ -167,7 +167,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            var own = _locks.Values.Where(static entry => entry.IsGranted).Select(static entry => (entry.Spec.Name, entry.Token)).ToHashSet();
+            var own = _locks.Values.Where(static entry => entry.IsGranted).Select(static entry => (entry.Spec.Name, entry.FencingToken)).ToHashSet();
             return locks.SelectMany(status => status.Holders.Where(holder => own.Contains((status.Name, holder.Token)))).FirstOrDefault();
         }
     }
@@ -181,21 +181,21 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>Cancels all work under the locks, releases them, and waits for the daemon to acknowledge.</summary>
     public async ValueTask DisposeAsync()
     {
-        LockCall last;
+        LockSessionCall last;
         TimeSpan left;
         bool isInUse;
-        lock (_gate) (last, left, isInUse, _isClosing) = (_call, RemainingLease, _locks.Values.Any(static entry => entry.Holder is not null), true);
+        lock (_gate) (last, left, isInUse, _isClosing) = (_call, RemainingLease, _locks.Values.Any(static entry => entry.ActiveHandle is not null), true);
         if (left > Delays.ClampDelay(_options.CallTimeout)) left = Delays.ClampDelay(_options.CallTimeout);
 
         // No other client may get the locks until all local loss callbacks have finished or the lease has expired.
         var lossCallbacks = MarkAllLost(null);
         if (left > TimeSpan.Zero) await lossCallbacks.WaitAsync(left, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (isInUse && left > ReleaseGracePeriod) await Task.Delay(ReleaseGracePeriod, TimeProvider.System).ConfigureAwait(false);
-        if (lossCallbacks.IsCompleted) last.Complete();
+        if (lossCallbacks.IsCompleted) last.CloseGracefully();
         else last.Abort();   // A callback is still running. Abort the call, so that the locks are freed only when the lease expires.
-        await last.Reading.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await last.ReaderCompletion.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         AbortCalls();
-        await last.Writing.ConfigureAwait(false);
+        await last.WriterCompletion.ConfigureAwait(false);
         if (_warmUp is { } preparing) await preparing.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _leaseExpiry.Dispose();
     }
@@ -206,11 +206,11 @@ internal sealed partial class LockSession : IAsyncDisposable
     private TimeSpan RemainingLease => _leaseDuration - _time.GetElapsedTime(_leaseStartedAt);
 
     /// <summary>Handles a response from the daemon. Returns a newly granted request that the caller must resume, or null.</summary>
-    public IResumable? HandleResponse(LockCall call, HoldResponse response)
+    public IResumableWaiter? HandleResponse(LockSessionCall call, HoldResponse response)
     {
         lock (_gate)
         {
-            if (call == _previousCall && response.Time is { } time) AcceptLeaseFromPrevious(time);
+            if (call == _previousCall && response.Time is { } time) AcceptLeaseFromPreviousDaemon(time);
             if (call != _call) return null;   // Ignore all other responses from a previous daemon.
         }
 
@@ -219,7 +219,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             case HoldResponse.MessageOneofCase.Time: OnLeaseRenewed(response.Time); break;
             case HoldResponse.MessageOneofCase.Granted: OnGranted(response.Granted); break;
             case HoldResponse.MessageOneofCase.Refused: OnRejected(response.Refused); break;
-            case HoldResponse.MessageOneofCase.Wanted: OnWanted(response.Wanted.Request); break;
+            case HoldResponse.MessageOneofCase.Wanted: OnWantedByOtherClient(response.Wanted.Request); break;
             case HoldResponse.MessageOneofCase.Resumed: CompleteMigration(); break;
             case HoldResponse.MessageOneofCase.Leaving: PrepareMigration(); break;
             default: break;   // An unknown response from a newer daemon.
@@ -227,22 +227,22 @@ internal sealed partial class LockSession : IAsyncDisposable
 
         lock (_gate)
         {
-            if (_toResume.Count == 0) return null;
-            var first = _toResume[0];
-            foreach (var other in _toResume.Skip(1)) other.Resume(inline: false);
-            _toResume.Clear();
+            if (_grantsToResume.Count == 0) return null;
+            var first = _grantsToResume[0];
+            foreach (var other in _grantsToResume.Skip(1)) other.Resume(inline: false);
+            _grantsToResume.Clear();
             return first;
         }
     }
 
     /// <summary>Handles a call that ended because the connection was lost or the daemon ended the session.</summary>
-    public void OnEnded(LockCall call, MembershipException failure)
+    public void OnCallEnded(LockSessionCall call, MembershipException failure)
     {
         lock (_gate)
         {
             if (call == _nextCall)
             {
-                OpenNext(_untriedDaemons);
+                OpenCallToNextDaemon(_untriedDaemonCount);
                 return;
             }
 
@@ -253,7 +253,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     }
 
     /// <summary>Returns the time until the next lease renewal: zero if it is due now, or infinite if no lease is needed.</summary>
-    public TimeSpan GetTimeUntilRenewal(LockCall call, long lastRenewalAt)
+    public TimeSpan GetTimeUntilRenewal(LockSessionCall call, long lastRenewalAt)
     {
         lock (_gate)
         {
@@ -264,7 +264,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
 
         // Half the lease has passed without a response, so the daemon is frozen or unreachable. Try to migrate.
-        if (lastRenewalAt != 0 && _granted > 0 && RemainingLease > TimeSpan.Zero && RemainingLease < _leaseDuration / 2 && TryMigrate()) return Timeout.InfiniteTimeSpan;
+        if (lastRenewalAt != 0 && _grantedLockCount > 0 && RemainingLease > TimeSpan.Zero && RemainingLease < _leaseDuration / 2 && TryMigrate()) return Timeout.InfiniteTimeSpan;
         return TimeSpan.Zero;
     }
 
@@ -277,11 +277,11 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    private void SendUse(ulong request) => Send(new HoldRequest { Use = new LockUse { Request = request } });
+    private void SendLockInUse(ulong request) => Send(new HoldRequest { Use = new LockUse { Request = request } });
 
     private void SendRelease(ulong request) => Send(new HoldRequest { Release = new LockRelease { Request = request } });
 
-    private void Write(ulong request, ClientLockEntry entry)
+    private void WriteLockValue(ulong request, ClientLockEntry entry)
     {
         entry.NeedsValueResend = false;
         Send(new HoldRequest { Write = new LockWrite { Request = request, Value = ByteString.CopyFrom(entry.Value.Span) } });
@@ -292,7 +292,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate)
         {
             if (_hasEnded) return;
-            var hasExpired = _granted > 0 && RemainingLease <= TimeSpan.Zero;   // After an expiry, other clients may hold the locks, so a late renewal must not revive them.
+            var hasExpired = _grantedLockCount > 0 && RemainingLease <= TimeSpan.Zero;   // After an expiry, other clients may hold the locks, so a late renewal must not revive them.
             if (!hasExpired)
             {
                 (_leaseStartedAt, _leaseDuration) = ((long)time.Sent, TimeSpan.FromMilliseconds(time.RunMs));
@@ -300,10 +300,10 @@ internal sealed partial class LockSession : IAsyncDisposable
                 foreach (var (request, entry) in _locks)
                 {
                     TryActivateGrant(request, entry);
-                    if (entry.NeedsValueResend) Write(request, entry);
+                    if (entry.NeedsValueResend) WriteLockValue(request, entry);
                 }
 
-                if (_granted > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
+                if (_grantedLockCount > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
                 return;
             }
         }
@@ -331,16 +331,16 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>Hands a granted lock to its caller once the lease has enough time left. With the remainder of an old lease, after a slow client or daemon, the lock would be lost immediately.</summary>
     private void TryActivateGrant(ulong request, ClientLockEntry entry)
     {
-        if (_hasEnded || _leaseExpiry.IsCancellationRequested || entry.IsGranted || entry.Token is null) return;
+        if (_hasEnded || _leaseExpiry.IsCancellationRequested || entry.IsGranted || entry.FencingToken is null) return;
         if (RemainingLease <= _renewalInterval || (RemainingLease < _leaseDuration / 2 && _leaseStartedAt < entry.GrantedAt)) return;
         entry.IsGranted = true;
         entry.CreateHandle(this, request);
-        if (_granted++ == 0) _leaseExpiry.CancelAfter(RemainingLease);
+        if (_grantedLockCount++ == 0) _leaseExpiry.CancelAfter(RemainingLease);
         _warmUp ??= BackgroundWork.Start(_daemons.WarmUpNextAsync);
-        _toResume.Add(entry);
+        _grantsToResume.Add(entry);
     }
 
-    private bool IsHolder(ulong request, HeldLock held) => _locks.TryGetValue(request, out var entry) && entry.Holder == held;
+    private bool IsHolder(ulong request, HeldLock held) => _locks.TryGetValue(request, out var entry) && entry.ActiveHandle == held;
 
     private HoldRequest CreateAcquireRequest((ulong Request, ClientLockEntry Entry)[] wanted) =>
         wanted is [var only] ? new HoldRequest { Acquire = ToLockAcquire(only) } : new HoldRequest { AcquireAll = new LockAcquireAll { Locks = { wanted.Select(ToLockAcquire) } } };
@@ -353,9 +353,9 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate)
         {
             if (!_locks.TryGetValue(refused.Request, out entry)) return;
-            if (entry.Token is not null)
+            if (entry.FencingToken is not null)
             {
-                entry.NeedsValueResend = entry.IsWritten;   // The lock is already granted, so the rejection is for a later request about it, such as a value write.
+                entry.NeedsValueResend = entry.HasWrittenValue;   // The lock is already granted, so the rejection is for a later request about it, such as a value write.
                 return;
             }
 
@@ -382,7 +382,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (_hasEnded) return _lostCallbacks;
             (_hasEnded, Failure) = (true, failure);
             waiting = [.. _locks.Values.Where(static entry => !entry.IsGranted)];
-            lost = [.. _locks.Values.SelectMany(static entry => entry.Holder?.Loss?.Sources ?? [])];
+            lost = [.. _locks.Values.SelectMany(static entry => entry.ActiveHandle?.LossSignals?.Sources ?? [])];
             _lostCallbacks = CallbackThreads.BeginCancel(lost);
         }
 

@@ -113,10 +113,10 @@ public sealed class ResourceClient
         var name = change.Resource?.Name ?? "";
         await foreach (var table in WatchAsync(cancellationToken).ConfigureAwait(false))
         {
-            if (!ResourceProgress.IncludesChange(table, change.Era, change.Place)) continue;
+            if (!ResourceConvergence.IncludesChange(table, change.Era, change.Place)) continue;
             var resource = table.Resources.FirstOrDefault(each => each.Name == name)
                 ?? throw new MembershipException(MembershipReason.NotFound, $"Waiting for {name}: it is no longer in the configuration.");
-            if (table.Quorate && ResourceProgress.IsSettled(resource)) return resource;
+            if (table.Quorate && ResourceConvergence.IsSettled(resource)) return resource;
         }
         throw new MembershipException(MembershipReason.Internal, $"Waiting for {name}: the watch ended without an error.");
     }

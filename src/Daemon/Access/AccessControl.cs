@@ -15,23 +15,23 @@ internal sealed class AccessControl
     /// <summary>The machine-readable error reason of a denied call.</summary>
     public const string DeniedReason = "PERMISSION_DENIED";
 
-    private readonly MethodTable _methods;
+    private readonly MethodAccessTable _methods;
     private readonly AuditLog _audit;
     private readonly string _configurationFile;
-    private readonly Action<CompletedCall>? _onChangeCompleted;
-    private readonly ConcurrentDictionary<ServerCallContext, RunningCall> _running = new(ReferenceEqualityComparer.Instance);
+    private readonly Action<AuditedCall>? _onChangeCompleted;
+    private readonly ConcurrentDictionary<ServerCallContext, RunningCall> _runningCalls = new(ReferenceEqualityComparer.Instance);
     private volatile RoleAssignments _roles;
-    private long _denied;
+    private long _deniedCount;
 
     /// <param name="onChangeCompleted">Called after each state-changing call, whether or not it succeeded.</param>
-    public AccessControl(MethodTable methods, RoleAssignments roles, AuditLog audit, string configurationFile, Action<CompletedCall>? onChangeCompleted = null)
+    public AccessControl(MethodAccessTable methods, RoleAssignments roles, AuditLog audit, string configurationFile, Action<AuditedCall>? onChangeCompleted = null)
     {
         (_methods, _roles, _audit, _configurationFile) = (methods, roles, audit, configurationFile);
         _onChangeCompleted = onChangeCompleted;
     }
 
     /// <summary>The number of calls denied since the daemon started.</summary>
-    public long DeniedCount => Interlocked.Read(ref _denied);
+    public long DeniedCallCount => Interlocked.Read(ref _deniedCount);
 
     /// <summary>The current role assignments.</summary>
     public RoleAssignments Roles => _roles;
@@ -43,16 +43,16 @@ internal sealed class AccessControl
     public void ReplaceRoles(RoleAssignments roles)
     {
         _roles = roles;
-        foreach (var (context, call) in _running)
+        foreach (var (context, call) in _runningCalls)
         {
             if (CheckPermission(roles, call.Caller, call.Method, context.Method, out _) is { } denial) context.Revoke(denial.Status);
         }
     }
 
     /// <summary>Returns the caller's identity, its role and the rule that grants the role. If a method name is given, also reports whether the caller may call that method.</summary>
-    public WhoAmIResponse Describe(ServerCallContext context, string method)
+    public WhoAmIResponse DescribeCaller(ServerCallContext context, string method)
     {
-        var caller = Caller.From(context);
+        var caller = ApiCaller.From(context);
         var (role, because) = _roles.ResolveRole(caller);
         var response = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
         if (method.Length == 0) return response;
@@ -65,29 +65,29 @@ internal sealed class AccessControl
 
     private Status? Authorize(ServerCallContext context)
     {
-        var caller = Caller.From(context);
+        var caller = ApiCaller.From(context);
         var method = _methods.Find(context.Method);
         while (true)
         {
             var roles = _roles;
             if (CheckPermission(roles, caller, method, context.Method, out var role) is { } denial) return Deny(context, caller, role, method, denial);
-            _running[context] = new RunningCall(caller, role, method!);   // an unknown method was denied above
+            _runningCalls[context] = new RunningCall(caller, role, method!);   // an unknown method was denied above
             if (ReferenceEquals(roles, _roles)) return null;          // otherwise check again: the role update may have missed this call
         }
     }
 
-    private Status Deny(ServerCallContext context, Caller caller, Role role, MethodAccess? method, RichError denial)
+    private Status Deny(ServerCallContext context, ApiCaller caller, Role role, MethodAccess? method, RichError denial)
     {
-        _running.TryRemove(context, out _);
-        Interlocked.Increment(ref _denied);
+        _runningCalls.TryRemove(context, out _);
+        Interlocked.Increment(ref _deniedCount);
         denial.AddTo(context.ResponseTrailers);
-        _audit.LogDenial(caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'), method is null ? AuditLog.NoMethod : RoleText.Format(method.RequiredRole));
+        _audit.LogDenial(caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'), method is null ? AuditLog.UnknownMethodRole : RoleText.Format(method.RequiredRole));
         return denial.Status;
     }
 
     private void OnRequestRead(ServerCallContext context, object request)
     {
-        if (!_running.TryGetValue(context, out var call) || !call.Method.Mutates) return;
+        if (!_runningCalls.TryGetValue(context, out var call) || !call.Method.Mutates) return;
         call.Arguments = AuditLog.FormatArguments(request);
         call.Request = request;
         call.IsDryRun = request is ReloadRequest { Apply: false };
@@ -95,15 +95,15 @@ internal sealed class AccessControl
 
     private void OnCallEnded(ServerCallContext context, Status status)
     {
-        if (!_running.TryRemove(context, out var call) || !call.Method.Mutates || call.IsDryRun) return;
+        if (!_runningCalls.TryRemove(context, out var call) || !call.Method.Mutates || call.IsDryRun) return;
         var outcome = AuditLog.FormatOutcome(status);
         _audit.LogCall(call.Caller.Identity, RoleText.Format(call.Role), call.Method.Name, call.Arguments, outcome);
-        var user = call.Caller is Caller.Process process ? _roles.Accounts.GetUserName(process.Peer.UserId) : call.Caller.Identity;
+        var user = call.Caller is ApiCaller.Process process ? _roles.Accounts.GetUserName(process.Peer.UserId) : call.Caller.Identity;
         var error = status.StatusCode == StatusCode.OK ? null : outcome;
-        _onChangeCompleted?.Invoke(new CompletedCall(user, call.Caller.Identity, call.Method.Name, call.Request, error));
+        _onChangeCompleted?.Invoke(new AuditedCall(user, call.Caller.Identity, call.Method.Name, call.Request, error));
     }
 
-    private RichError? CheckPermission(RoleAssignments roles, Caller caller, MethodAccess? method, string name, out Role role)
+    private RichError? CheckPermission(RoleAssignments roles, ApiCaller caller, MethodAccess? method, string name, out Role role)
     {
         (role, var because) = roles.ResolveRole(caller);
         if (method is not null && role >= method.RequiredRole) return null;
@@ -116,19 +116,19 @@ internal sealed class AccessControl
             ("method", methodName), ("role_needed", needed), ("role", RoleText.Format(role)), ("identity", caller.Identity), ("because", because));
     }
 
-    private string DescribeRemedy(Caller caller, Role needed)
+    private string DescribeRemedy(ApiCaller caller, Role needed)
     {
         var entry = caller switch
         {
-            Caller.Process process => $"user:{_roles.Accounts.GetUserName(process.Peer.UserId)}",
-            Caller.Certificate { Names: [var name, ..] } => $"cert:{Printable.Escape(name, 200)}",
-            Caller.Certificate => "a certificate that has a name",
+            ApiCaller.Process process => $"user:{_roles.Accounts.GetUserName(process.Peer.UserId)}",
+            ApiCaller.Certificate { Names: [var name, ..] } => $"cert:{Printable.Escape(name, 200)}",
+            ApiCaller.Certificate => "a certificate that has a name",
             _ => "an identifiable caller (one that uses the Unix socket or a certificate)",
         };
         return $"To allow the call, add {entry} to api.roles.{RoleText.Format(needed)} in {_configurationFile} on this node and send SIGHUP to the daemon. The root user needs no entry.";
     }
 
-    private sealed record RunningCall(Caller Caller, Role Role, MethodAccess Method)
+    private sealed record RunningCall(ApiCaller Caller, Role Role, MethodAccess Method)
     {
         public string Arguments { get; set; } = "";
 

@@ -6,11 +6,11 @@ namespace Membership.Daemon.Access;
 internal static partial class AccessLog
 {
     [LoggerMessage(EventId = 6030, Level = LogLevel.Information, Message = "audit: {Who} ({Role}) called {Method} {Arguments}: {Outcome}")]
-    public static partial void Called(ILogger logger, string who, string role, string method, string arguments, string outcome);
+    public static partial void StateChangingCall(ILogger logger, string who, string role, string method, string arguments, string outcome);
 
     [LoggerMessage(EventId = 6031, Level = LogLevel.Warning, Message =
         "audit: {Who} ({Role}) was denied {Method}, which requires the role {Needed}. To allow the call, add the caller to api.roles.{Needed} and send SIGHUP; otherwise investigate the caller")]
-    public static partial void Denied(ILogger logger, string who, string role, string method, string needed);
+    public static partial void CallDenied(ILogger logger, string who, string role, string method, string needed);
 
     [LoggerMessage(EventId = 6032, Level = LogLevel.Warning, Message = "audit: repeated denial: {What} (x {Count} in {Seconds} s)")]
     public static partial void DenialRepeated(ILogger logger, string what, long count, int seconds);
@@ -54,5 +54,5 @@ internal static partial class AccessLog
 
     [LoggerMessage(EventId = 6057, Level = LogLevel.Warning, Message =
         "api.tcp specifies the network {Network}, but this host has no address in it yet; remote clients can connect once it has one. Assign an address, or correct api.tcp")]
-    public static partial void NoAddressYet(ILogger logger, string network);
+    public static partial void ListenAddressNotAssigned(ILogger logger, string network);
 }

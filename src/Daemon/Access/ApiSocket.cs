@@ -16,21 +16,21 @@ internal static class ApiSocket
     public static UnixFileMode GetSocketMode(bool allowsOtherUsers) => allowsOtherUsers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;
 
     /// <summary>Creates the socket directory and removes a stale socket left by a killed daemon.</summary>
-    /// <exception cref="StartException">Exit code 74: the path cannot be used, or another process is listening on it.</exception>
-    public static void Prepare(string path, bool allowsOtherUsers)
+    /// <exception cref="DaemonStartException">Exit code 74: the path cannot be used, or another process is listening on it.</exception>
+    public static void PreparePath(string path, bool allowsOtherUsers)
     {
         if (System.Text.Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax)
-            throw new StartException(ExitCode.Usage, $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
+            throw new DaemonStartException(ExitCode.Usage, $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
             if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, allowsOtherUsers ? DirectoryMode | UnixFileMode.OtherExecute : DirectoryMode);
             RejectWorldWritable(directory);
-            RemoveStale(path);
+            RemoveStaleSocket(path);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, or create the directory for user {UnixPeer.OwnUserId}.");
+            throw new DaemonStartException(ExitCode.InputOutput, $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, or create the directory for user {UnixPeer.OwnUserId}.");
         }
     }
 
@@ -39,10 +39,10 @@ internal static class ApiSocket
     {
         var mode = File.GetUnixFileMode(directory);
         if ((mode & UnixFileMode.OtherWrite) != 0 && (mode & UnixFileMode.StickyBit) == 0)
-            throw new StartException(ExitCode.InputOutput, $"{directory}: the socket directory is world-writable, so any user could replace the socket. Run: chmod o-w {directory}");
+            throw new DaemonStartException(ExitCode.InputOutput, $"{directory}: the socket directory is world-writable, so any user could replace the socket. Run: chmod o-w {directory}");
     }
 
-    private static void RemoveStale(string path)
+    private static void RemoveStaleSocket(string path)
     {
         if (!Path.Exists(path)) return;
         using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -53,14 +53,14 @@ internal static class ApiSocket
         catch (SocketException refused) when (refused.SocketErrorCode == SocketError.ConnectionRefused)
         {
             if (new FileInfo(path).Length > 0 || File.ResolveLinkTarget(path, false) is not null)
-                throw new StartException(ExitCode.InputOutput, $"{path}: this is a file, not a socket, so it was not removed. Choose another path with --socket PATH.");
+                throw new DaemonStartException(ExitCode.InputOutput, $"{path}: this is a file, not a socket, so it was not removed. Choose another path with --socket PATH.");
             File.Delete(path);
             return;
         }
         catch (SocketException failed)
         {
-            throw new StartException(ExitCode.InputOutput, $"{path}: cannot check whether another daemon is listening on this socket: {failed.Message} Choose another path with --socket PATH.");
+            throw new DaemonStartException(ExitCode.InputOutput, $"{path}: cannot check whether another daemon is listening on this socket: {failed.Message} Choose another path with --socket PATH.");
         }
-        throw new StartException(ExitCode.InputOutput, $"{path}: another daemon is already listening on this socket. Stop it, or choose another path with --socket PATH.");
+        throw new DaemonStartException(ExitCode.InputOutput, $"{path}: another daemon is already listening on this socket. Stop it, or choose another path with --socket PATH.");
     }
 }

@@ -18,26 +18,26 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     private const int OutcomeCharactersMax = 200;
 
     /// <summary>The outcome logged for a successful call.</summary>
-    public const string Done = "done";
+    public const string SuccessOutcome = "done";
 
     /// <summary>The required role logged for a method that does not exist.</summary>
-    public const string NoMethod = "none";
+    public const string UnknownMethodRole = "none";
 
     private readonly Lock _gate = new();
     private readonly LogRateLimiter _limiter = new(time);
 
     /// <summary>Logs a completed state-changing call.</summary>
-    public void LogCall(string caller, string role, string method, string arguments, string outcome) => AccessLog.Called(logger, caller, role, method, arguments, outcome);
+    public void LogCall(string caller, string role, string method, string arguments, string outcome) => AccessLog.StateChangingCall(logger, caller, role, method, arguments, outcome);
 
     /// <summary>Logs a denied call. This is the only place that counts denials, by method and by the caller's role. All unknown methods share one counter.</summary>
     public void LogDenial(string caller, string role, string method, string needed)
     {
         var key = $"{caller} {method}";
-        counters.RecordDeniedCall(needed == NoMethod ? "unknown" : method, role);
+        counters.RecordDeniedCall(needed == UnknownMethodRole ? "unknown" : method, role);
         lock (_gate)
         {
             LogRepeats(_limiter.TakeDueSummaries());
-            if (_limiter.ShouldLog(key)) AccessLog.Denied(logger, caller, role, Printable.Escape(method, OutcomeCharactersMax), needed);
+            if (_limiter.ShouldLog(key)) AccessLog.CallDenied(logger, caller, role, Printable.Escape(method, OutcomeCharactersMax), needed);
         }
     }
 
@@ -53,13 +53,13 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     }
 
     /// <summary>Logs the summaries of repeated denials that are due. Called about once per second.</summary>
-    public void Flush()
+    public void LogDueSummaries()
     {
         lock (_gate) LogRepeats(_limiter.TakeDueSummaries());
     }
 
     /// <summary>Logs all remaining summaries of repeated denials. Called at shutdown.</summary>
-    public void FlushAll()
+    public void LogAllSummaries()
     {
         lock (_gate) LogRepeats(_limiter.TakeAllSummaries());
     }
@@ -74,7 +74,7 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
 
     /// <summary>Formats the outcome of a call as one line.</summary>
     public static string FormatOutcome(Status status) =>
-        status.StatusCode == StatusCode.OK ? Done : $"{status.StatusCode}: {Printable.Escape(status.Detail, OutcomeCharactersMax)}";
+        status.StatusCode == StatusCode.OK ? SuccessOutcome : $"{status.StatusCode}: {Printable.Escape(status.Detail, OutcomeCharactersMax)}";
 
     private void LogRepeats(IReadOnlyList<LogRateLimiter.RepeatSummary> lines)
     {

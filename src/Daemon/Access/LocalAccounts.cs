@@ -6,9 +6,9 @@ namespace Membership.Daemon.Access;
 /// <remarks>Accounts from a directory service are not in these files and must be configured by numeric id.</remarks>
 internal sealed class LocalAccounts
 {
-    private readonly Dictionary<string, uint> _users = new(StringComparer.Ordinal);
-    private readonly Dictionary<uint, string> _names = [];
-    private readonly Dictionary<string, uint> _groups = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, uint> _userIdsByName = new(StringComparer.Ordinal);
+    private readonly Dictionary<uint, string> _userNamesById = [];
+    private readonly Dictionary<string, uint> _groupIdsByName = new(StringComparer.Ordinal);
 
     /// <param name="passwd">Lines of passwd(5).</param>
     /// <param name="group">Lines of group(5).</param>
@@ -16,23 +16,23 @@ internal sealed class LocalAccounts
     {
         foreach (var (name, id) in passwd.Select(ParseEntry).OfType<(string, uint)>())
         {
-            _users.TryAdd(name, id);
-            _names.TryAdd(id, name);
+            _userIdsByName.TryAdd(name, id);
+            _userNamesById.TryAdd(id, name);
         }
-        foreach (var (name, id) in group.Select(ParseEntry).OfType<(string, uint)>()) _groups.TryAdd(name, id);
+        foreach (var (name, id) in group.Select(ParseEntry).OfType<(string, uint)>()) _groupIdsByName.TryAdd(name, id);
     }
 
     /// <summary>Reads the local account files. An unreadable file is treated as empty.</summary>
     public static LocalAccounts Read() => new(ReadLinesOrEmpty("/etc/passwd"), ReadLinesOrEmpty("/etc/group"));
 
     /// <summary>Resolves a user name or numeric id to a uid. Returns null for an unknown name.</summary>
-    public uint? FindUserId(string text) => ParseId(text) ?? (_users.TryGetValue(text, out var id) ? id : null);
+    public uint? FindUserId(string text) => ParseId(text) ?? (_userIdsByName.TryGetValue(text, out var id) ? id : null);
 
     /// <summary>Resolves a group name or numeric id to a gid. Returns null for an unknown name.</summary>
-    public uint? FindGroupId(string text) => ParseId(text) ?? (_groups.TryGetValue(text, out var id) ? id : null);
+    public uint? FindGroupId(string text) => ParseId(text) ?? (_groupIdsByName.TryGetValue(text, out var id) ? id : null);
 
     /// <summary>Returns the user name for a uid, or the uid as text if it has no name.</summary>
-    public string GetUserName(uint user) => _names.GetValueOrDefault(user) ?? user.ToString(CultureInfo.InvariantCulture);
+    public string GetUserName(uint user) => _userNamesById.GetValueOrDefault(user) ?? user.ToString(CultureInfo.InvariantCulture);
 
     // The line format is name:password:id:...
     private static (string Name, uint Id)? ParseEntry(string line)

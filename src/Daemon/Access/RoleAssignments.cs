@@ -10,23 +10,23 @@ internal readonly record struct RoleDecision(Role Role, string Reason);
 /// <remarks>Immutable and deterministic. There are no deny entries: a caller that no entry matches has no role.</remarks>
 internal sealed class RoleAssignments
 {
-    private readonly uint _ownUser;
+    private readonly uint _daemonUserId;
     private readonly List<(RoleGrant Grant, uint? Id)> _grants = [];
 
     /// <param name="accounts">Resolves user and group names to ids, once at construction.</param>
     public RoleAssignments(IEnumerable<RoleGrant> grants, LocalAccounts accounts, uint ownUser)
     {
-        _ownUser = ownUser;
+        _daemonUserId = ownUser;
         Accounts = accounts;
         foreach (var grant in grants.OrderByDescending(grant => grant.Role))
         {
             var id = grant.Kind switch
             {
-                Grantee.User => accounts.FindUserId(grant.Name),
-                Grantee.Group => accounts.FindGroupId(grant.Name),
+                GranteeKind.User => accounts.FindUserId(grant.Name),
+                GranteeKind.Group => accounts.FindGroupId(grant.Name),
                 _ => null,
             };
-            if (grant.Kind is Grantee.User or Grantee.Group && id is null) UnresolvedGrants.Add(grant);
+            if (grant.Kind is GranteeKind.User or GranteeKind.Group && id is null) UnresolvedGrants.Add(grant);
             else _grants.Add((grant, id));
         }
     }
@@ -38,29 +38,29 @@ internal sealed class RoleAssignments
     public List<RoleGrant> UnresolvedGrants { get; } = [];
 
     /// <summary>True if local users other than root and the daemon's user may use the Unix socket.</summary>
-    public bool AllowsOtherUsers => _grants.Exists(each => each.Grant.Kind != Grantee.Certificate);
+    public bool AllowsOtherUsers => _grants.Exists(each => each.Grant.Kind != GranteeKind.Certificate);
 
     /// <summary>Returns the role of a caller and the rule that grants it.</summary>
-    public RoleDecision ResolveRole(Caller caller)
+    public RoleDecision ResolveRole(ApiCaller caller)
     {
-        if (caller is Caller.Process { Peer.UserId: var user })
+        if (caller is ApiCaller.Process { Peer.UserId: var user })
         {
             if (user == 0) return new RoleDecision(Role.Admin, "root is admin");
-            if (user == _ownUser) return new RoleDecision(Role.Admin, "the daemon runs as this user");
+            if (user == _daemonUserId) return new RoleDecision(Role.Admin, "the daemon runs as this user");
         }
         foreach (var (grant, id) in _grants)
         {
-            if (Matches(grant, id, caller)) return new RoleDecision(grant.Role, $"{grant.Path} lists {grant.Text}");
+            if (GrantMatchesCaller(grant, id, caller)) return new RoleDecision(grant.Role, $"{grant.Path} lists {grant.Text}");
         }
         return new RoleDecision(Role.Unspecified, "no entry in api.roles matches this caller");
     }
 
-    private static bool Matches(RoleGrant grant, uint? id, Caller caller) => (grant.Kind, caller) switch
+    private static bool GrantMatchesCaller(RoleGrant grant, uint? id, ApiCaller caller) => (grant.Kind, caller) switch
     {
-        (Grantee.User, Caller.Process process) => process.Peer.UserId == id,
-        (Grantee.Group, Caller.Process process) => process.Peer.GroupId == id || process.Groups.Any(group => group == id),
-        (Grantee.Others, Caller.Process) => true,
-        (Grantee.Certificate, Caller.Certificate certificate) => grant.Name == "*" || certificate.Names.Any(name => NamesMatch(name, grant.Name)),
+        (GranteeKind.User, ApiCaller.Process process) => process.Peer.UserId == id,
+        (GranteeKind.Group, ApiCaller.Process process) => process.Peer.GroupId == id || process.Groups.Any(group => group == id),
+        (GranteeKind.Others, ApiCaller.Process) => true,
+        (GranteeKind.Certificate, ApiCaller.Certificate certificate) => grant.Name == "*" || certificate.Names.Any(name => NamesMatch(name, grant.Name)),
         _ => false,
     };
 

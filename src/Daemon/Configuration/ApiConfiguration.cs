@@ -6,14 +6,14 @@ namespace Membership.Daemon.Configuration;
 /// <summary>The <c>api</c> section of the configuration: the daemon's listeners and access rules.</summary>
 /// <param name="Socket">The absolute path of the Unix socket, or null for the default.</param>
 /// <param name="Tcp">The network and port for remote clients, as written in the file, or null for no TCP listener.</param>
-/// <param name="Page">The HTTP address for metrics and health checks, or null for no HTTP listener.</param>
-internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? Page)
+/// <param name="PageEndpoint">The HTTP address for metrics and health checks, or null for no HTTP listener.</param>
+internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? PageEndpoint)
 {
     /// <summary>How much cluster detail the web page shows to anyone who can reach it.</summary>
-    public PageShows PageShows { get; init; }
+    public PageDetailLevel PageDetailLevel { get; init; }
 
     /// <summary>Additional host names under which the web page is served, such as that of a reverse proxy.</summary>
-    public IReadOnlyList<string> PageHosts { get; init; } = [];
+    public IReadOnlyList<string> PageHostNames { get; init; } = [];
 
     /// <summary>The certificate, key and CA files of the TCP listener.</summary>
     public required TlsFiles Tls { get; init; }
@@ -23,7 +23,7 @@ internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint?
 }
 
 /// <summary>The values of <c>api.page_shows</c>: what the HTTP listener serves in addition to metrics and health checks.</summary>
-internal enum PageShows
+internal enum PageDetailLevel
 {
     /// <summary>No cluster overview is served.</summary>
     Nothing,

@@ -14,10 +14,10 @@ namespace Membership.Daemon.Configuration;
 internal sealed record ClusterConfiguration
 {
     /// <summary>The absolute path of the configuration file.</summary>
-    public required string File { get; init; }
+    public required string FilePath { get; init; }
 
     /// <summary>The cluster name, which is an input to the derivation of every encryption key.</summary>
-    public required string Cluster { get; init; }
+    public required string ClusterName { get; init; }
 
     /// <summary>The absolute path of the key file.</summary>
     public required string KeyFile { get; init; }
@@ -56,7 +56,7 @@ internal sealed record ClusterConfiguration
     public FencingConfiguration Fencing { get; init; } = FencingConfiguration.Default;
 
     /// <summary>The table that maps node ids to the indexes used by the protocol cores.</summary>
-    public required NodeTable Table { get; init; }
+    public required NodeTable NodeTable { get; init; }
 
     /// <summary>The digest of all settings that must be equal on all nodes.</summary>
     public ulong Digest => ConfigurationDigest.Compute(this);
@@ -68,7 +68,7 @@ internal sealed record ClusterConfiguration
     public ulong ResourcesDigest => SpecText.Digest(Resources);
 
     /// <summary>Finds a node by name. Returns null if there is none.</summary>
-    public NodeConfiguration? Find(string name) => Nodes.FirstOrDefault(n => n.Name == name);
+    public NodeConfiguration? FindNode(string name) => Nodes.FirstOrDefault(n => n.Name == name);
 
     /// <summary>Finds a node by id. Returns null if there is none.</summary>
     public NodeConfiguration? Find(NodeId id) => Nodes.FirstOrDefault(n => n.Id == id);
@@ -77,24 +77,24 @@ internal sealed record ClusterConfiguration
     public string NameOf(NodeId node) => Nodes.FirstOrDefault(n => n.Id == node)?.Name ?? $"node-{node}";
 
     /// <summary>Returns a copy with the given nodes added as non-voting ring members. Nodes that are already configured are skipped.</summary>
-    /// <exception cref="ArgumentException">The total number of nodes exceeds <see cref="NodeTable.Max"/>.</exception>
+    /// <exception cref="ArgumentException">The total number of nodes exceeds <see cref="NodeTable.NodesMax"/>.</exception>
     public ClusterConfiguration WithNonVotingNodes(IEnumerable<NodeConfiguration> additional)
     {
-        var listeners = additional.Where(node => !Table.TryGetPosition(node.Id, out _)).DistinctBy(static node => node.Id).Select(static node => node with { Votes = 0, IsNonVotingMember = true });
+        var listeners = additional.Where(node => !NodeTable.TryGetPosition(node.Id, out _)).DistinctBy(static node => node.Id).Select(static node => node with { Votes = 0, IsNonVotingMember = true });
         NodeConfiguration[] nodes = [.. Nodes.Concat(listeners).OrderBy(static node => node.Id)];
-        return this with { Nodes = nodes, Table = new NodeTable(nodes.Select(static node => node.Id)) };
+        return this with { Nodes = nodes, NodeTable = new NodeTable(nodes.Select(static node => node.Id)) };
     }
 
     /// <summary>Creates the link layer options for the given node.</summary>
-    public LinkOptions LinkOptions(NodeId self, IReadOnlyList<ClusterKey> keys) => new()
+    public LinkOptions CreateLinkOptions(NodeId self, IReadOnlyList<ClusterKey> keys) => new()
     {
-        ClusterName = Cluster,
-        Nodes = Table,
+        ClusterName = ClusterName,
+        Nodes = NodeTable,
         Self = self,
         LinkCount = Nodes[0].Links.Count,
         Policy = LinkPolicy,
-        Priorities = LinkPriorities,
-        LinkDown = Timing.LinkDown,
+        LinkPriorities = LinkPriorities,
+        LinkDownTimeout = Timing.LinkDownTimeout,
         Keys = keys,
         DatagramBytesMax = DatagramBytesMax,
         ConfigurationDigest = Digest,
@@ -103,46 +103,46 @@ internal sealed record ClusterConfiguration
     };
 
     /// <summary>Creates the Totem ring options for the given node.</summary>
-    public TotemOptions TotemOptions(NodeId self) => new()
+    public TotemOptions CreateTotemOptions(NodeId self) => new()
     {
-        Nodes = Table,
+        Nodes = NodeTable,
         Self = self,
         Votes = [.. Nodes.Select(n => n.Votes)],
-        Token = Timing.Token,
-        Consensus = Timing.Consensus,
-        LinkDown = Timing.LinkDown,
-        Join = Timing.JoinInterval,
+        TokenTimeout = Timing.TokenTimeout,
+        ConsensusTimeout = Timing.ConsensusTimeout,
+        LinkDownTimeout = Timing.LinkDownTimeout,
+        JoinRetransmitInterval = Timing.JoinInterval,
         MessageBytesMax = Ring.MessageBytesMax,
-        QueueBytesMax = Ring.QueueBytesMax,
-        WindowBytes = Ring.WindowBytes,
-        VisitBytes = Ring.VisitBytes,
+        SendQueueBytesMax = Ring.QueueBytesMax,
+        FlowControlWindowBytes = Ring.WindowBytes,
+        BytesPerTokenVisitMax = Ring.VisitBytes,
         PostTokenBytes = Ring.PostTokenBytes,
-        WindowFrames = Ring.WindowFrames,
+        FramesInFlightMax = Ring.WindowFrames,
     };
 
     /// <summary>Creates the quorum options for the given node.</summary>
-    public QuorumOptions QuorumOptions(NodeId self) => Quorum.Options(self, Nodes) with { Lease = Timing.DetectionWorstCase, LinkDown = Timing.LinkDown };
+    public QuorumOptions CreateQuorumOptions(NodeId self) => Quorum.CreateOptions(self, Nodes) with { LeaseDuration = Timing.MaxFailureDetectionTime, LinkDownTimeout = Timing.LinkDownTimeout };
 
     /// <summary>The voter set and shared settings from this file, in the form that the quorum core compares with other nodes.</summary>
-    public VoterSet VoterSet => new(QuorumOptions(default), ConfigurationDigest.ToCanonicalText(this));
+    public VoterSet VoterSet => new(CreateQuorumOptions(default), ConfigurationDigest.ToCanonicalText(this));
 
     /// <summary>True if resources or fence devices are configured. The keeper (the privileged resource executor) operates both.</summary>
-    public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.Fence.Count > 0);
+    public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.FencingLevels.Count > 0);
 
     /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
     public PowerPlan CreateFencingPlan(NodeId self) => new(
-        [.. Nodes.Where(node => node.Id != self && node.Fence.Count > 0).Select(static node => new PowerTarget(node.Id, node.MaxFencingTime, node.StaysOff) { Devices = EffectiveFence.Format(node) })],
-        Fencing.Delay, Fencing.ForLocks);
+        [.. Nodes.Where(node => node.Id != self && node.FencingLevels.Count > 0).Select(static node => new PowerTarget(node.Id, node.MaxFencingTime, node.StaysOffAfterFencing) { Devices = FenceSettingsFormatter.Format(node) })],
+        Fencing.Delay, Fencing.FencesForBlockedLocks);
 
     /// <summary>Returns a copy with the fence devices, watchdogs and fencing settings of another file. These settings are not part of the configuration that the nodes agree on.</summary>
     public ClusterConfiguration WithFencingFrom(ClusterConfiguration file) => this with
     {
         Fencing = file.Fencing,
-        Nodes = [.. Nodes.Select(node => file.Find(node.Id) is { } same && same.Name == node.Name ? node with { Fence = same.Fence, Watchdog = same.Watchdog } : node with { Fence = [], Watchdog = null })],
+        Nodes = [.. Nodes.Select(node => file.Find(node.Id) is { } same && same.Name == node.Name ? node with { FencingLevels = same.FencingLevels, Watchdog = same.Watchdog } : node with { FencingLevels = [], Watchdog = null })],
     };
 
     /// <summary>Creates the process group options for the given node.</summary>
-    public static CpgOptions GroupOptions(NodeId self) => new() { Self = self };
+    public static CpgOptions CreateGroupOptions(NodeId self) => new() { Self = self };
 }
 
 /// <summary>The configuration of one cluster node.</summary>
@@ -156,13 +156,13 @@ internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<I
     public bool IsNonVotingMember { get; init; }
 
     /// <summary>The node's fencing levels, in order of preference. A level succeeds only if all of its devices are off at the same time.</summary>
-    public IReadOnlyList<IReadOnlyList<FenceDevice>> Fence { get; init; } = [];
+    public IReadOnlyList<IReadOnlyList<FenceDevice>> FencingLevels { get; init; } = [];
 
     /// <summary>The maximum duration of a fencing operation on this node. The devices of one level run in parallel, and the levels run in sequence.</summary>
-    public TimeSpan MaxFencingTime => new(Fence.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
+    public TimeSpan MaxFencingTime => new(FencingLevels.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
 
     /// <summary>True if the node stays off after fencing. <c>after: off</c> on any device of any level applies to the node.</summary>
-    public bool StaysOff => Fence.Any(static level => level.Any(static device => device.StaysOff));
+    public bool StaysOffAfterFencing => FencingLevels.Any(static level => level.Any(static device => device.StaysOff));
 
     /// <summary>The watchdog that resets the node when its keeper stops feeding it (self-fencing), or null if there is none.</summary>
     public WatchdogConfiguration? Watchdog { get; init; }
@@ -175,8 +175,8 @@ internal sealed record WatchdogConfiguration(string Device, bool IsTrusted);
 
 /// <summary>The <c>fencing</c> section of the configuration.</summary>
 /// <param name="Delay">When a two-node cluster is partitioned, how long the node that ran fewer resources waits before fencing the other. Must cover a view change plus either node's fencing time.</param>
-/// <param name="ForLocks">True to also fence a missing node when a client is waiting for a lock that the node holds.</param>
-internal sealed record FencingConfiguration(TimeSpan Delay, bool ForLocks)
+/// <param name="FencesForBlockedLocks">True to also fence a missing node when a client is waiting for a lock that the node holds.</param>
+internal sealed record FencingConfiguration(TimeSpan Delay, bool FencesForBlockedLocks)
 {
     /// <summary>The default fencing settings.</summary>
     public static readonly FencingConfiguration Default = new(ConfigurationLimits.FencingDelayDefault, false);
@@ -184,13 +184,13 @@ internal sealed record FencingConfiguration(TimeSpan Delay, bool ForLocks)
 
 /// <summary>The failure detection timeouts, from a named profile or from three custom values.</summary>
 /// <param name="Profile">The profile name: fast, lan, wan or custom.</param>
-/// <param name="Token">The token timeout. If no token arrives for this long, a new ring is formed.</param>
-/// <param name="Consensus">The consensus timeout. Nodes that do not agree on the membership within this time are excluded. At least 1.2 x token.</param>
-/// <param name="LinkDown">The time after which a silent link is marked down. At most 0.75 x token.</param>
-internal sealed record TimingConfiguration(string Profile, TimeSpan Token, TimeSpan Consensus, TimeSpan LinkDown)
+/// <param name="TokenTimeout">The token timeout. If no token arrives for this long, a new ring is formed.</param>
+/// <param name="ConsensusTimeout">The consensus timeout. Nodes that do not agree on the membership within this time are excluded. At least 1.2 x token.</param>
+/// <param name="LinkDownTimeout">The time after which a silent link is marked down. At most 0.75 x token.</param>
+internal sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout, TimeSpan ConsensusTimeout, TimeSpan LinkDownTimeout)
 {
     /// <summary>The profile name for timeouts that are set individually.</summary>
-    public const string Custom = "custom";
+    public const string CustomProfileName = "custom";
 
     public static readonly TimingConfiguration Fast = new("fast", TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(300), TimeSpan.FromMilliseconds(150));
     public static readonly TimingConfiguration Lan = new("lan", TimeSpan.FromMilliseconds(1000), TimeSpan.FromMilliseconds(1200), TimeSpan.FromMilliseconds(600));
@@ -202,16 +202,16 @@ internal sealed record TimingConfiguration(string Profile, TimeSpan Token, TimeS
     private static readonly TimeSpan MaxJoinInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The interval between Join messages while a ring is forming: 50 ms, or less if the token timeout is below 250 ms.</summary>
-    public TimeSpan JoinInterval => Token / 5 < MaxJoinInterval ? Token / 5 : MaxJoinInterval;
+    public TimeSpan JoinInterval => TokenTimeout / 5 < MaxJoinInterval ? TokenTimeout / 5 : MaxJoinInterval;
 
     /// <summary>The interval between heartbeats to ring neighbours.</summary>
-    public TimeSpan HeartbeatInterval => LinkDown / 4;
+    public TimeSpan HeartbeatInterval => LinkDownTimeout / 4;
 
     /// <summary>The interval at which a held or lost token is sent again.</summary>
-    public TimeSpan TokenRetransmit => LinkDown / 3;
+    public TimeSpan TokenRetransmitInterval => LinkDownTimeout / 3;
 
     /// <summary>The maximum time until a failed node is removed from the view, even if no link reports the failure.</summary>
-    public TimeSpan DetectionWorstCase => Token + Consensus;
+    public TimeSpan MaxFailureDetectionTime => TokenTimeout + ConsensusTimeout;
 }
 
 /// <summary>The ring's size limits and flow control windows, in bytes unless the name gives another unit.</summary>
@@ -251,13 +251,13 @@ internal sealed record QuorumConfiguration(
         QuorumMode.Majority, false, TimeSpan.Zero, TimeSpan.FromSeconds(10), TieBreakerKind.None, [], false, null, false, null);
 
     /// <summary>Creates the quorum core's options for the given node.</summary>
-    public QuorumOptions Options(NodeId self, IReadOnlyList<NodeConfiguration> nodes) => new()
+    public QuorumOptions CreateOptions(NodeId self, IReadOnlyList<NodeConfiguration> nodes) => new()
     {
         Self = self,
         Voters = [.. nodes.Where(n => !n.IsNonVotingMember).Select(n => new Voter(n.Id, n.Votes)).OrderBy(voter => voter.Node)],
         Mode = Mode,
         WaitForAll = WaitForAll || StartWait > TimeSpan.Zero,
-        StartWait = StartWait,
+        WaitForAllTimeout = StartWait,
         LastManStandingWindow = LastManStandingWindow,
         TieBreaker = TieBreaker,
         TieBreakerNodes = TieBreakerNodes,

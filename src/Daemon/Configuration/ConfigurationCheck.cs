@@ -9,14 +9,14 @@ internal static class ConfigurationCheck
     /// <summary>Runs <c>--check-config</c>: prints the errors, warnings and, if requested, the effective values. Returns the exit code.</summary>
     public static async Task<int> RunAsync(CommandLine line, TextWriter output, TextWriter errors)
     {
-        var result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(await ReadWithAgentsAsync(line.ConfigFile, line.Node)))));
-        if (line.Json) output.WriteLine(EffectiveConfiguration.Json(line.ConfigFile, result, line.Node ?? LocalNodeDetector.Detect(result.Configuration?.Nodes ?? [])?.Name, line.Effective));
+        var result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(await ReadWithAgentsAsync(line.ConfigFile, line.NodeName)))));
+        if (line.JsonOutput) output.WriteLine(EffectiveConfiguration.FormatCheckResultJson(line.ConfigFile, result, line.NodeName ?? LocalNodeDetector.Detect(result.Configuration?.Nodes ?? [])?.Name, line.ShowEffectiveConfiguration));
         else
         {
             foreach (var error in result.Errors) errors.WriteLine(error);
             foreach (var warning in result.Warnings) errors.WriteLine($"{warning} (warning)");
-            if (line.Effective && result.Configuration is { } configuration) output.Write(EffectiveConfiguration.Format(configuration));
-            else if (result.Configuration is { } valid) output.WriteLine($"{line.ConfigFile}: valid: cluster {valid.Cluster}, {Plural.Format(valid.Nodes.Count, "node")}, timing {valid.Timing.Profile}");
+            if (line.ShowEffectiveConfiguration && result.Configuration is { } configuration) output.Write(EffectiveConfiguration.Format(configuration));
+            else if (result.Configuration is { } valid) output.WriteLine($"{line.ConfigFile}: valid: cluster {valid.ClusterName}, {Plural.Format(valid.Nodes.Count, "node")}, timing {valid.Timing.Profile}");
         }
         return result.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Configuration;
     }
@@ -25,10 +25,10 @@ internal static class ConfigurationCheck
     private static async Task<ConfigurationResult> ReadWithAgentsAsync(string file, string? self)
     {
         var result = Read(file, self);
-        if (result.Configuration is not { } configuration || configuration.Nodes.All(static node => node.Fence.Count == 0)) return result;
-        var agents = await AgentMetadataQuery.QueryAsync(configuration, AgentMetadataQuery.Timeout);
+        if (result.Configuration is not { } configuration || configuration.Nodes.All(static node => node.FencingLevels.Count == 0)) return result;
+        var agents = await FenceAgentMetadataQuery.QueryAsync(configuration, FenceAgentMetadataQuery.Timeout);
         result = Read(file, self, agents);
-        var isError = FenceReview.Review(configuration, agents, FenceReview.IsReadableByOthers(file))
+        var isError = FenceConfigurationReview.Review(configuration, agents, FenceConfigurationReview.IsReadableByOthers(file))
             .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.ToConfigurationError(file));
         return new ConfigurationResult(
             isError.Contains(true) ? null : result.Configuration,
@@ -50,8 +50,8 @@ internal static class ConfigurationCheck
     }
 
     /// <summary>Loads the configuration at startup.</summary>
-    /// <exception cref="StartException">Exit code 78: the file cannot be read.</exception>
-    public static ConfigurationResult Read(string file, string? self, IReadOnlyDictionary<string, AgentQueryResult>? agents = null)
+    /// <exception cref="DaemonStartException">Exit code 78: the file cannot be read.</exception>
+    public static ConfigurationResult Read(string file, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null)
     {
         try
         {
@@ -59,7 +59,7 @@ internal static class ConfigurationCheck
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.Configuration, $"{file}: {DescribeReadError(file, unreadable)}");
+            throw new DaemonStartException(ExitCode.Configuration, $"{file}: {DescribeReadError(file, unreadable)}");
         }
     }
 
@@ -70,7 +70,7 @@ internal static class ConfigurationCheck
     // This is only a warning, because a host that routes between the two networks may be set up this way on purpose.
     private static ConfigurationResult CheckLinkNetworks(ConfigurationResult result) => result.Configuration is not { } configuration ? result : result with
     {
-        Warnings = [.. result.Warnings, .. LinkNetworks.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], LinkNetworks.GetLocalAddresses()).Select(text => new ConfigurationError(configuration.File, 0, 0, "nodes", $"{text}."))],
+        Warnings = [.. result.Warnings, .. LinkSubnetChecker.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], LinkSubnetChecker.GetLocalAddresses()).Select(text => new ConfigurationError(configuration.FilePath, 0, 0, "nodes", $"{text}."))],
     };
 
     // A missing key file is only a warning, because configurations are also checked on hosts that have no secrets.
@@ -81,7 +81,7 @@ internal static class ConfigurationCheck
             return result with { Warnings = [.. result.Warnings, new ConfigurationError(configuration.KeyFile, 0, 0, "", "the key file does not exist on this host. The daemon will not start without it.")] };
         var errors = new ConfigurationErrorList(configuration.KeyFile);
         KeyFile.Read(configuration.KeyFile, errors);
-        return result with { Errors = [.. result.Errors, .. errors.Errors], Configuration = errors.IsEmpty ? configuration : null };
+        return result with { Errors = [.. result.Errors, .. errors.Errors], Configuration = errors.HasNoErrors ? configuration : null };
     }
 
     // As with the key file, a missing secret file is only a warning. The daemon starts anyway, and a node that cannot be fenced is reported as a problem.
@@ -90,12 +90,12 @@ internal static class ConfigurationCheck
         if (result.Configuration is not { } configuration) return result;
         var warnings = new List<ConfigurationError>(result.Warnings);
         var errors = new List<ConfigurationError>(result.Errors);
-        foreach (var file in configuration.Nodes.SelectMany(static node => node.Fence).SelectMany(static level => level)
+        foreach (var file in configuration.Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level)
             .SelectMany(static device => device.SecretFiles.Values.Append(device.SecretFile)).OfType<string>().Distinct())
         {
             try
             {
-                if (FileOwner.CheckPermissions(file, "the fence device's secret file") is { } reason) errors.Add(new ConfigurationError(file, 0, 0, "", reason));
+                if (SecretFilePermissions.CheckPermissions(file, "the fence device's secret file") is { } reason) errors.Add(new ConfigurationError(file, 0, 0, "", reason));
             }
             catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
             {
@@ -132,7 +132,7 @@ internal static class ConfigurationCheck
             }
             catch (TlsFileException error)
             {
-                errors.Add(new ConfigurationError(configuration.File, 0, 0, path, error.Message));
+                errors.Add(new ConfigurationError(configuration.FilePath, 0, 0, path, error.Message));
             }
         }
     }

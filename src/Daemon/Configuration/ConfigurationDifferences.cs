@@ -7,7 +7,7 @@ namespace Membership.Daemon.Configuration;
 /// <summary>Compares two configurations and lists the differences by configuration key. Has no side effects.</summary>
 internal static class ConfigurationDifferences
 {
-    private const string Links = ".links";
+    private const string LinksKeySuffix = ".links";
 
     /// <summary>Formats a difference as one line.</summary>
     public static string Format(Proto.ConfigurationDifference difference) => $"{difference.What}: {difference.Running} -> {difference.File}";
@@ -15,15 +15,15 @@ internal static class ConfigurationDifferences
     /// <summary>Lists all differences in a fixed order. A change to a node's addresses requires a restart of that node, which keeps the addresses that it started with.</summary>
     public static IEnumerable<Proto.ConfigurationDifference> Compare(ClusterConfiguration before, ClusterConfiguration after)
     {
-        var (oldValues, newValues) = (Values(before), Values(after));
+        var (oldValues, newValues) = (GetValuesByKey(before), GetValuesByKey(after));
         foreach (var key in oldValues.Keys.Union(newValues.Keys))
         {
             var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
             // The profile name "custom" does not appear in any file, so skip it. The individual timeouts show the change.
-            if (old == other || (key == "timing.profile" && (old == TimingConfiguration.Custom || other == TimingConfiguration.Custom))) continue;
+            if (old == other || (key == "timing.profile" && (old == TimingConfiguration.CustomProfileName || other == TimingConfiguration.CustomProfileName))) continue;
             var difference = new Proto.ConfigurationDifference { What = key, Running = old, File = other };
-            if (key.StartsWith("nodes.", StringComparison.Ordinal) && key.EndsWith(Links, StringComparison.Ordinal) && old != "none" && other != "none")
-                (difference.NeedsRestart, difference.RestartOf) = (true, key["nodes.".Length..^Links.Length]);
+            if (key.StartsWith("nodes.", StringComparison.Ordinal) && key.EndsWith(LinksKeySuffix, StringComparison.Ordinal) && old != "none" && other != "none")
+                (difference.NeedsRestart, difference.RestartOf) = (true, key["nodes.".Length..^LinksKeySuffix.Length]);
             yield return difference;
         }
     }
@@ -44,14 +44,14 @@ internal static class ConfigurationDifferences
 
         if (onlyOrderDiffers) yield return new Proto.ConfigurationDifference { What = "resources", Running = "active order", File = "same resources in a different order" };
 
-        Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) => resources.ToDictionary(static resource => resource.Name, resource => EffectiveResource.Format(configuration, resource), StringComparer.Ordinal);
+        Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) => resources.ToDictionary(static resource => resource.Name, resource => ResourceSettingsFormatter.Format(configuration, resource), StringComparer.Ordinal);
     }
 
     // Derived values are omitted, because they would only repeat the differences that they are derived from.
-    private static Dictionary<string, string> Values(ClusterConfiguration configuration)
+    private static Dictionary<string, string> GetValuesByKey(ClusterConfiguration configuration)
     {
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, text, _) in EffectiveConfiguration.Values(configuration))
+        foreach (var (name, text, _) in EffectiveConfiguration.ListSettings(configuration))
         {
             if (name is not ("config_digest" or "config_file" or "quorum.votes_needed" or "resources" or "resources_digest") && !name.StartsWith("derived.", StringComparison.Ordinal)) values[name] = text;
         }
@@ -60,8 +60,8 @@ internal static class ConfigurationDifferences
             values[$"nodes.{each.Name}.id"] = each.Id.ToString();
             values[$"nodes.{each.Name}.links"] = string.Join(' ', each.Links);
             values[$"nodes.{each.Name}.votes"] = each.Votes.ToString(CultureInfo.InvariantCulture);
-            values[$"nodes.{each.Name}.fence"] = EffectiveFence.Format(each);
-            values[$"nodes.{each.Name}.watchdog"] = EffectiveFence.FormatWatchdog(each);
+            values[$"nodes.{each.Name}.fence"] = FenceSettingsFormatter.Format(each);
+            values[$"nodes.{each.Name}.watchdog"] = FenceSettingsFormatter.FormatWatchdog(each);
         }
         return values;
     }

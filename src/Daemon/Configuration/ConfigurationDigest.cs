@@ -21,8 +21,8 @@ internal static class ConfigurationDigest
     public static string ToCanonicalText(ClusterConfiguration c)
     {
         var text = new StringBuilder("membership 1\n");
-        text.Append(CultureInfo.InvariantCulture, $"cluster {c.Cluster}\n");
-        text.Append(CultureInfo.InvariantCulture, $"timing {c.Timing.Token.Ticks} {c.Timing.Consensus.Ticks} {c.Timing.LinkDown.Ticks}\n");
+        text.Append(CultureInfo.InvariantCulture, $"cluster {c.ClusterName}\n");
+        text.Append(CultureInfo.InvariantCulture, $"timing {c.Timing.TokenTimeout.Ticks} {c.Timing.ConsensusTimeout.Ticks} {c.Timing.LinkDownTimeout.Ticks}\n");
         text.Append(CultureInfo.InvariantCulture, $"links {c.LinkPolicy} {string.Join(',', c.LinkPriorities)} {c.DatagramBytesMax}\n");
         text.Append(CultureInfo.InvariantCulture, $"ring {c.Ring.MessageBytesMax} {c.Ring.QueueBytesMax} {c.Ring.WindowBytes} {c.Ring.VisitBytes} {c.Ring.PostTokenBytes} {c.Ring.WindowFrames}\n");
         var q = c.Quorum;

@@ -22,17 +22,17 @@ internal sealed record ConfigurationError(string File, int Line, int Column, str
 internal sealed class ConfigurationErrorList(string file)
 {
     /// <summary>The maximum number of errors that are listed. Further errors are only counted.</summary>
-    public const int MaxListed = 100;
+    public const int MaxListedErrors = 100;
 
     private readonly List<ConfigurationError> _errors = [];
     private readonly List<ConfigurationError> _warnings = [];
-    private int _unlisted;
+    private int _unlistedErrorCount;
 
     /// <summary>The path of the file as the operator gave it.</summary>
     public string File { get; } = file;
 
     /// <summary>True if there are no errors. There may still be warnings.</summary>
-    public bool IsEmpty => _errors.Count == 0;
+    public bool HasNoErrors => _errors.Count == 0;
 
     /// <summary>The errors, sorted by source location.</summary>
     public IReadOnlyList<ConfigurationError> Errors
@@ -40,7 +40,7 @@ internal sealed class ConfigurationErrorList(string file)
         get
         {
             List<ConfigurationError> sorted = [.. _errors.OrderBy(m => m.Line).ThenBy(m => m.Column)];
-            if (_unlisted > 0) sorted.Add(new ConfigurationError(File, 0, 0, "", $"{(_unlisted == 1 ? "1 more error is" : $"{_unlisted} more errors are")} not listed. Correct the errors above first."));
+            if (_unlistedErrorCount > 0) sorted.Add(new ConfigurationError(File, 0, 0, "", $"{(_unlistedErrorCount == 1 ? "1 more error is" : $"{_unlistedErrorCount} more errors are")} not listed. Correct the errors above first."));
             return sorted;
         }
     }
@@ -54,27 +54,27 @@ internal sealed class ConfigurationErrorList(string file)
     /// <summary>Adds an error like <see cref="Add(YamlNode, string, string)"/>, for a message that is expensive to build. The message is not built if the error is only counted.</summary>
     public void Add(YamlNode at, string path, Func<string> text)
     {
-        if (_errors.Count < MaxListed) Add(at, path, text());
-        else _unlisted++;
+        if (_errors.Count < MaxListedErrors) Add(at, path, text());
+        else _unlistedErrorCount++;
     }
 
     /// <summary>Adds an error for a line. Allocates nothing, not even the message, if the error is only counted.</summary>
     public void Add<T>(int line, in T state, Func<T, string> text)
     {
-        if (_errors.Count < MaxListed) Add(new ConfigurationError(File, line, 1, "", text(state)));
-        else _unlisted++;
+        if (_errors.Count < MaxListedErrors) Add(new ConfigurationError(File, line, 1, "", text(state)));
+        else _unlistedErrorCount++;
     }
 
     /// <summary>Adds an error, or only counts it if the list is full.</summary>
     public void Add(ConfigurationError error)
     {
-        if (_errors.Count < MaxListed) _errors.Add(error);
-        else _unlisted++;
+        if (_errors.Count < MaxListedErrors) _errors.Add(error);
+        else _unlistedErrorCount++;
     }
 
     /// <summary>Adds a warning at a source location.</summary>
-    public void Warn(YamlNode at, string path, string text) => _warnings.Add(new ConfigurationError(File, at.Line, at.Column, path, text));
+    public void AddWarning(YamlNode at, string path, string text) => _warnings.Add(new ConfigurationError(File, at.Line, at.Column, path, text));
 
     /// <summary>Adds a warning about the file as a whole.</summary>
-    public void Warn(string text) => _warnings.Add(new ConfigurationError(File, 0, 0, "", text));
+    public void AddWarning(string text) => _warnings.Add(new ConfigurationError(File, 0, 0, "", text));
 }

@@ -6,24 +6,24 @@ namespace Membership.Daemon.Configuration;
 internal sealed partial class ConfigurationReader
 {
     /// <summary>The actions that a fence agent must support, each with the consequence if it does not.</summary>
-    private static readonly (string Action, string Otherwise)[] RequiredActions =
+    private static readonly (string Action, string Otherwise)[] RequiredFenceAgentActions =
         [("off", "cannot power off a node"), ("status", "cannot report whether a node is off, so fencing cannot be verified")];
 
     /// <summary>Parameters that locate a program which the agent always runs, and its Debian package.</summary>
-    private static readonly (string Parameter, string Package)[] HelperPrograms =
+    private static readonly (string Parameter, string Package)[] FenceAgentHelperPrograms =
         [("ipmitool_path", "ipmitool"), ("snmpwalk_path", "snmp"), ("amttool_path", "amtterm"), ("powerman_path", "powerman")];
 
     // A missing or broken program is reported once, however many nodes use it.
-    private readonly HashSet<string> _reportedPrograms = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _reportedHelperPrograms = new(StringComparer.Ordinal);
 
-    private void CheckAgent(MapBinder map, FenceDevice device)
+    private void CheckFenceAgent(YamlMapBinder map, FenceDevice device)
     {
         var agent = device.Agent;
-        if (_agents?.GetValueOrDefault(agent) is not { } queryResult) return;
+        if (_fenceAgentResults?.GetValueOrDefault(agent) is not { } queryResult) return;
         var shown = Printable.Quote(agent);
         if (queryResult.Metadata is not { } metadata)
         {
-            if (!_reportedPrograms.Add(agent)) return;
+            if (!_reportedHelperPrograms.Add(agent)) return;
             // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file invalid.
             map.AddWarning("agent", !queryResult.IsInstalled
                 ? $"is {shown}, which is not installed on this host. {(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.GetPackageName(agent)}")}"
@@ -31,7 +31,7 @@ internal sealed partial class ConfigurationReader
             return;
         }
 
-        foreach (var (action, consequence) in RequiredActions)
+        foreach (var (action, consequence) in RequiredFenceAgentActions)
         {
             if (!metadata.Actions.Contains(action)) map.AddError("agent", $"is {shown}, which {consequence}. Use another agent.");
         }
@@ -40,47 +40,47 @@ internal sealed partial class ConfigurationReader
         CheckHelperPrograms(map, device, metadata);
     }
 
-    private static void CheckParameterNames(MapBinder map, FenceDevice device, AgentMetadata metadata)
+    private static void CheckParameterNames(YamlMapBinder map, FenceDevice device, FenceAgentMetadata metadata)
     {
         var shown = Printable.Quote(device.Agent);
-        string[] known = [.. metadata.Parameters.Select(static parameter => parameter.Name).Except(ForbiddenParameters.Keys), .. DeviceKeys];
-        foreach (var name in device.Parameters.Keys.Where(name => metadata.Find(name) is null && FenceAgents.DescribeFalseOffRisk(name) is null))
+        string[] known = [.. metadata.Parameters.Select(static parameter => parameter.Name).Except(ForbiddenAgentParameters.Keys), .. FenceDeviceKeys];
+        foreach (var name in device.Parameters.Keys.Where(name => metadata.FindParameter(name) is null && FenceAgents.DescribeFalseOffRisk(name) is null))
         {
             map.AddError(name, name == SecretFilesKey
                 ? "must be a map. Example: secret_files: { community: snmp.secret }."
                 : $"is not a parameter of {shown}. {Remedy(name)}");
         }
-        foreach (var name in device.SecretFiles.Keys.Where(name => metadata.Find(name) is null))
+        foreach (var name in device.SecretFiles.Keys.Where(name => metadata.FindParameter(name) is null))
             map.AddError(SecretFilesKey, $"lists {Printable.Quote(name)}, which is not a parameter of {shown}. {Remedy(name)}");
-        if (device.SecretFile is not null && metadata.Find(device.SecretFileParameter) is null)
+        if (device.SecretFile is not null && metadata.FindParameter(device.SecretFileParameter) is null)
         {
             map.AddError("secret_file", $"supplies a password, but {shown} has no password parameter. "
                 + "Delete the line, or specify the parameter that the secret is for: secret_files: { PARAMETER: FILE }.");
         }
 
-        string Remedy(string name) => NearestKey.Find(name, known) is { } nearest
+        string Remedy(string name) => SpellingSuggester.FindClosest(name, known) is { } nearest
             ? $"Did you mean {nearest}?"
             : $"List its parameters with: {Printable.Escape(device.Agent)} -o metadata";
     }
 
-    private static void CheckRequiredParameters(MapBinder map, FenceDevice device, AgentMetadata metadata)
+    private static void CheckRequiredParameters(YamlMapBinder map, FenceDevice device, FenceAgentMetadata metadata)
     {
         var needed = metadata.Parameters.Where(static parameter => parameter is { IsRequired: true, Default: "", Name: not "action" });
         foreach (var (name, _, former, _) in needed)
         {
             // With port_as_ip, the agent takes the address from the plug parameter.
-            if (device.Provides(name) || device.Provides(former) || (name == "ip" && device.Provides("port_as_ip"))) continue;
+            if (device.ProvidesParameter(name) || device.ProvidesParameter(former) || (name == "ip" && device.ProvidesParameter("port_as_ip"))) continue;
             var key = name == FenceAgents.GetMainSecretParameter(device.Agent) ? "secret_file" : name;
             map.Require(key, $"{Printable.Quote(device.Agent)} requires this parameter.");
         }
     }
 
-    private void CheckHelperPrograms(MapBinder map, FenceDevice device, AgentMetadata metadata)
+    private void CheckHelperPrograms(YamlMapBinder map, FenceDevice device, FenceAgentMetadata metadata)
     {
-        foreach (var (parameter, package) in HelperPrograms)
+        foreach (var (parameter, package) in FenceAgentHelperPrograms)
         {
-            var program = metadata.Find(parameter) is { } declared ? device.GetParameter(parameter) ?? declared.Default : "";
-            if (!program.StartsWith('/') || File.Exists(program) || !_reportedPrograms.Add(program)) continue;
+            var program = metadata.FindParameter(parameter) is { } declared ? device.GetParameter(parameter) ?? declared.Default : "";
+            if (!program.StartsWith('/') || File.Exists(program) || !_reportedHelperPrograms.Add(program)) continue;
             map.AddWarning("agent", $"is {Printable.Quote(device.Agent)}, which needs {Printable.Quote(program)}. "
                 + $"That program is not installed on this host. On each node, run: apt install {package}");
         }

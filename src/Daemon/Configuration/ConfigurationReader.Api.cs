@@ -10,11 +10,11 @@ internal sealed partial class ConfigurationReader
     private const string GrantSyntax = "user:NAME, group:NAME, cert:NAME or others";
 
     /// <summary>The default paths for <c>api.tls</c>, relative to the configuration file. The paths are the same on all nodes, but the contents differ.</summary>
-    private const string DefaultAuthorities = "tls/ca.pem";
-    private const string DefaultCertificate = "tls/node.pem";
-    private const string DefaultKey = "tls/node.key";
+    private const string DefaultCaPath = "tls/ca.pem";
+    private const string DefaultCertificatePath = "tls/node.pem";
+    private const string DefaultTlsKeyPath = "tls/node.key";
 
-    private static string? ReadSocket(MapBinder map)
+    private static string? ReadSocket(YamlMapBinder map)
     {
         var socket = map.ReadString("socket", "an absolute path", "Example: /run/membership/api.sock.");
         if (socket is not null && !Path.IsPathRooted(socket)) map.AddError("socket", $"is {Printable.Quote(socket)}, but must be an absolute path. Example: /run/membership/api.sock.");
@@ -23,7 +23,7 @@ internal sealed partial class ConfigurationReader
         return socket;
     }
 
-    private static string? ReadTcp(MapBinder map)
+    private static string? ReadTcp(YamlMapBinder map)
     {
         var tcp = map.ReadString("tcp", "a network and port", "Example: 10.0.0.0/24:7801.");
         if (tcp is not null && !TcpListenAddress.IsValid(tcp)) map.AddError("tcp", $"is {Printable.Quote(tcp)}, but must be an address or network with a port. Example: 10.0.0.0/24:7801.");
@@ -31,7 +31,7 @@ internal sealed partial class ConfigurationReader
         return tcp;
     }
 
-    private List<string> ReadPageHosts(MapBinder map)
+    private List<string> ReadPageHosts(YamlMapBinder map)
     {
         const string Remedy = "Use a plain host name such as cluster.example.com, without a scheme, port, path or wildcard.";
         List<string> hosts = [];
@@ -44,21 +44,21 @@ internal sealed partial class ConfigurationReader
         return hosts;
     }
 
-    private TlsFiles ReadTls(MapBinder? api)
+    private TlsFiles ReadTls(YamlMapBinder? api)
     {
         var map = api?.ReadMap("tls", "Example: tls: { ca: tls/ca.pem, certificate: tls/node.pem, key: tls/node.key }.", "ca", "certificate", "key");
         return new TlsFiles
         {
-            Authorities = File("ca", DefaultAuthorities),
-            Certificate = File("certificate", DefaultCertificate),
-            Key = File("key", DefaultKey),
+            Authorities = File("ca", DefaultCaPath),
+            Certificate = File("certificate", DefaultCertificatePath),
+            Key = File("key", DefaultTlsKeyPath),
         };
 
         string File(string key, string fallback) =>
             map?.ReadFilePath(key, _directory, $"Example: {fallback}.", "the name of a PEM file") ?? Path.GetFullPath(fallback, _directory);
     }
 
-    private List<RoleGrant> ReadRoles(MapBinder api, bool hasTcp)
+    private List<RoleGrant> ReadRoles(YamlMapBinder api, bool hasTcp)
     {
         List<RoleGrant> grants = [];
         string[] roleNames = [.. RoleText.Grantable.Select(RoleText.Format)];
@@ -66,16 +66,16 @@ internal sealed partial class ConfigurationReader
         foreach (var role in RoleText.Grantable)
         {
             var roleName = RoleText.Format(role);
-            foreach (var (text, at, path) in map.ReadStrings(roleName, $"Use a list of {GrantSyntax}.", GrantSyntax, "Example: user:alice.")) AddGrant(grants, role, text, at, path);
+            foreach (var (text, at, path) in map.ReadStrings(roleName, $"Use a list of {GrantSyntax}.", GrantSyntax, "Example: user:alice.")) AddRoleGrant(grants, role, text, at, path);
         }
-        if (grants.Find(grant => grant.Kind == Grantee.Others && grant.Role > Role.App) is { } broadGrant)
+        if (grants.Find(grant => grant.Kind == GranteeKind.Others && grant.Role > Role.App) is { } broadGrant)
             map.AddWarning(RoleText.Format(broadGrant.Role), $"includes others, so every local user may change the cluster. List specific users or groups instead.");
-        if (!hasTcp && grants.Find(grant => grant.Kind == Grantee.Certificate) is { } unusedGrant)
+        if (!hasTcp && grants.Find(grant => grant.Kind == GranteeKind.Certificate) is { } unusedGrant)
             map.AddWarning(RoleText.Format(unusedGrant.Role), $"lists {Printable.Escape(unusedGrant.Text)}, which has no effect without api.tcp, because the Unix socket does not use certificates.");
         return grants;
     }
 
-    private void AddGrant(List<RoleGrant> grants, Role role, string text, YamlNode at, string path)
+    private void AddRoleGrant(List<RoleGrant> grants, Role role, string text, YamlNode at, string path)
     {
         if (RoleGrant.Parse(role, text, path) is not { } grant)
             _errors.Add(at, path, $"is {Printable.Quote(text)}, but must be {GrantSyntax}. Example: user:alice.");

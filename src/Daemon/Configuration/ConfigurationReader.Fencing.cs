@@ -15,10 +15,10 @@ internal sealed partial class ConfigurationReader
     private const string SecretFilesKey = "secret_files";
 
     /// <summary>The device keys that the daemon interprets itself. All other keys are passed to the agent.</summary>
-    private static readonly string[] DeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
+    private static readonly string[] FenceDeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
 
     /// <summary>The agent parameters that are not allowed because they would change the agent's action or result, or expose a password. Each maps to its error message.</summary>
-    private static readonly Dictionary<string, string> ForbiddenParameters = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> ForbiddenAgentParameters = new(StringComparer.Ordinal)
     {
         ["action"] = "is not allowed: the action is passed to the agent on each call. Delete it.",
         ["option"] = "is not allowed: the action is passed to the agent on each call. Delete it.",
@@ -31,9 +31,9 @@ internal sealed partial class ConfigurationReader
         ["passwd"] = "is not allowed, because other users may be able to read this file. Put the password in its own file with mode 0600 and set secret_file: NAME.",
     };
 
-    private List<IReadOnlyList<FenceDevice>> ReadFence(MapBinder node)
+    private List<IReadOnlyList<FenceDevice>> ReadFencingLevels(YamlMapBinder node)
     {
-        if (node.Find("fence") is YamlMap only) return ReadDevice(node, only, node.PathOf("fence")) is { } device ? [[device]] : [];
+        if (node.Find("fence") is YamlMap only) return ReadFenceDevice(node, only, node.PathOf("fence")) is { } device ? [[device]] : [];
         List<IReadOnlyList<FenceDevice>> levels = [];
         var items = node.ReadList("fence", FenceRemedy);
         CheckCount(node.LocationOf("fence"), node.PathOf("fence"), items.Count);
@@ -42,15 +42,15 @@ internal sealed partial class ConfigurationReader
             var path = $"{node.PathOf("fence")}[{i}]";
             if (items[i] is not YamlList levelDevices)
             {
-                if (ReadDevice(node, items[i], path) is { } device) levels.Add([device]);
+                if (ReadFenceDevice(node, items[i], path) is { } device) levels.Add([device]);
                 continue;
             }
 
             CheckCount(levelDevices, path, levelDevices.Items.Count);
-            FenceDevice[] level = [.. levelDevices.Items.Select((item, at) => ReadDevice(node, item, $"{path}[{at}]")).OfType<FenceDevice>()];
+            FenceDevice[] level = [.. levelDevices.Items.Select((item, at) => ReadFenceDevice(node, item, $"{path}[{at}]")).OfType<FenceDevice>()];
             if (level.Length > 0) levels.Add(level);
         }
-        WarnOfRedundantSupplies(node, levels);
+        WarnOfRedundantPowerSupplies(node, levels);
         return levels;
 
         void CheckCount(YamlNode at, string path, int count)
@@ -60,41 +60,41 @@ internal sealed partial class ConfigurationReader
     }
 
     /// <summary>Warns if redundant power supplies appear to be configured as separate levels. The node would count as fenced while it keeps running on the other supply.</summary>
-    private static void WarnOfRedundantSupplies(MapBinder node, List<IReadOnlyList<FenceDevice>> levels)
+    private static void WarnOfRedundantPowerSupplies(YamlMapBinder node, List<IReadOnlyList<FenceDevice>> levels)
     {
         if (levels.SelectMany(static level => level.Select(static device => device.Agent).Distinct()).GroupBy(static agent => agent).FirstOrDefault(static same => same.Count() > 1) is { } repeatedAgent)
             node.AddWarning("fence", $"uses {Printable.Escape(repeatedAgent.Key)} in {repeatedAgent.Count()} levels, and the node counts as fenced when any one level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... }}, {{ ... }}]].");
     }
 
-    private FenceDevice? ReadDevice(MapBinder node, YamlNode item, string path)
+    private FenceDevice? ReadFenceDevice(YamlMapBinder node, YamlNode item, string path)
     {
         string[] keys = item is YamlMap yaml ? [.. yaml.Entries.Select(static entry => entry.Key.Text)] : [];
-        if (node.ReadMap(item, path, FenceRemedy, [.. DeviceKeys, .. keys]) is not { } map) return null;
-        var agent = ReadAgent(map);
-        var parameters = ReadParameters(map, (YamlMap)item);   // the check above ensures that item is a map
+        if (node.ReadMap(item, path, FenceRemedy, [.. FenceDeviceKeys, .. keys]) is not { } map) return null;
+        var agent = ReadFenceAgent(map);
+        var parameters = ReadAgentParameters(map, (YamlMap)item);   // the check above ensures that item is a map
         var secret = map.ReadFilePath("secret_file", _directory, "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
-        var offWithin = map.ReadDuration("off_within", TimeSpan.FromSeconds(1), ConfigurationLimits.OffWithinMax, ConfigurationLimits.OffWithinDefault);
+        var offWithin = map.ReadDuration("off_within", TimeSpan.FromSeconds(1), ConfigurationLimits.PowerOffTimeoutMax, ConfigurationLimits.PowerOffTimeoutDefault);
         var device = new FenceDevice(agent, parameters, secret, offWithin, map.ReadChoice("after", false, ("on", false), ("off", true)))
         {
-            HasOffWithin = map.Find("off_within") is not null,
-            Source = (path, item.Line, item.Column),
+            HasExplicitOffTimeout = map.Find("off_within") is not null,
+            SourceLocation = (path, item.Line, item.Column),
         };
         if (map.Find(SecretFilesKey) is YamlMap files) device = device with { SecretFiles = ReadSecretFiles(map, files, device) };
-        CheckAgent(map, device);
+        CheckFenceAgent(map, device);
         return device;
     }
 
-    private SortedDictionary<string, string> ReadSecretFiles(MapBinder map, YamlMap yaml, FenceDevice device)
+    private SortedDictionary<string, string> ReadSecretFiles(YamlMapBinder map, YamlMap yaml, FenceDevice device)
     {
         const string Remedy = "Put the secret in its own file with mode 0600 and refer to it: secret_files: { community: snmp.secret }.";
         string[] names = [.. yaml.Entries.Select(static entry => entry.Key.Text)];
-        var entries = new MapBinder(yaml, map.PathOf(SecretFilesKey), _errors, names);
+        var entries = new YamlMapBinder(yaml, map.PathOf(SecretFilesKey), _errors, names);
         SortedDictionary<string, string> files = new(StringComparer.Ordinal);
         foreach (var name in names.Distinct())
         {
             var isForbidden = FenceAgents.DescribeFalseOffRisk(name) is not null
-                || (ForbiddenParameters.ContainsKey(name) && !FenceAgents.IsSecret(name));
-            var isRepeated = device.Provides(name) || files.Keys.Any(other => FenceAgents.IsSameParameter(other, name));
+                || (ForbiddenAgentParameters.ContainsKey(name) && !FenceAgents.IsSecretParameter(name));
+            var isRepeated = device.ProvidesParameter(name) || files.Keys.Any(other => FenceAgents.IsSameParameter(other, name));
             if (!IsParameterName(name)) entries.AddError(name, InvalidParameterNameText);
             else if (isForbidden) entries.AddError(name, "is not a secret, and cannot be set for a fence device. Delete it.");
             else if (isRepeated) entries.AddError(name, "is already set for this device. Delete one of the two.");
@@ -106,7 +106,7 @@ internal sealed partial class ConfigurationReader
     private static bool IsParameterName(string name) =>
         name.Length > 0 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-');
 
-    private static string ReadAgent(MapBinder map)
+    private static string ReadFenceAgent(YamlMapBinder map)
     {
         const string Form = "the name or the absolute path of a fence agent";
         const string Remedy = "Example: agent: fence_ipmilan.";
@@ -124,18 +124,18 @@ internal sealed partial class ConfigurationReader
         if (FenceAgents.DescribeLimitation(agent) is { } limitation)
             map.AddError("agent", $"is {shown}, which cannot guarantee that a node is powered off: {limitation}. Use a power fencing agent such as fence_ipmilan or fence_apc.");
         else if (!declaresPowerCut && !FenceAgents.CutsPower(agent))
-            map.AddError("agent", $"is {shown}, an unknown fence agent. {(NearestKey.Find(agent, FenceAgents.PowerAgentNames) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
+            map.AddError("agent", $"is {shown}, an unknown fence agent. {(SpellingSuggester.FindClosest(agent, FenceAgents.PowerAgentNames) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
         return agent;
     }
 
-    private SortedDictionary<string, string> ReadParameters(MapBinder map, YamlMap yaml)
+    private SortedDictionary<string, string> ReadAgentParameters(YamlMapBinder map, YamlMap yaml)
     {
         SortedDictionary<string, string> parameters = new(StringComparer.Ordinal);
-        foreach (var (key, value) in yaml.Entries.Where(static entry => !DeviceKeys.Contains(entry.Key.Text)))
+        foreach (var (key, value) in yaml.Entries.Where(static entry => !FenceDeviceKeys.Contains(entry.Key.Text)))
         {
             var path = map.PathOf(key.Text);
             if (key.Text == SecretFilesKey && value is YamlMap) continue;
-            if (ForbiddenParameters.TryGetValue(key.Text, out var why)) _errors.Add(key, path, why);
+            if (ForbiddenAgentParameters.TryGetValue(key.Text, out var why)) _errors.Add(key, path, why);
             else if (!IsParameterName(key.Text)) _errors.Add(key, path, InvalidParameterNameText);
             else if (map.ReadScalar(value, path, "a string", "Use a single value.") is not { } text) continue;
             else if (!IsValidProcessArgument(text) || text.AsSpan().ContainsAny('\n', '\r')) _errors.Add(value, path, "contains a character that cannot be passed to a fence agent. Remove the character.");
@@ -144,7 +144,7 @@ internal sealed partial class ConfigurationReader
         return parameters;
     }
 
-    private static WatchdogConfiguration? ReadWatchdog(MapBinder node)
+    private static WatchdogConfiguration? ReadWatchdog(YamlMapBinder node)
     {
         const string Form = "the absolute path of a watchdog device";
         const string Remedy = "Example: watchdog: { device: /dev/watchdog }.";
@@ -155,13 +155,13 @@ internal sealed partial class ConfigurationReader
         return new WatchdogConfiguration(device, map.ReadBool("trusted", false));
     }
 
-    private static FencingConfiguration ReadFencing(MapBinder file, List<NodeConfiguration> nodes, TimingConfiguration timing)
+    private static FencingConfiguration ReadFencingSection(YamlMapBinder file, List<NodeConfiguration> nodes, TimingConfiguration timing)
     {
         var map = file.ReadMap("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.", "delay", "for_locks");
         var isTwoNodeCluster = nodes.Count == 2;
         var maxFencingTime = isTwoNodeCluster ? nodes.Max(static node => node.MaxFencingTime) : TimeSpan.Zero;
         // Prevents a fence race. The waiting node must be powered off before its delay ends, even if its peer detects the partition later. Otherwise both nodes could end up off.
-        var detectionSkew = timing.DetectionWorstCase - timing.LinkDown;
+        var detectionSkew = timing.MaxFailureDetectionTime - timing.LinkDownTimeout;
         var minimumDelay = maxFencingTime > TimeSpan.Zero ? detectionSkew + maxFencingTime : TimeSpan.Zero;
         var fallback = TimeSpan.FromSeconds(Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(minimumDelay.TotalSeconds)));
         if (map is null) return new FencingConfiguration(fallback, false);
@@ -171,12 +171,12 @@ internal sealed partial class ConfigurationReader
         return new FencingConfiguration(delay, map.ReadBool("for_locks", false));
     }
 
-    private static void WarnOfTwoNodeFencing(MapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private static void WarnOfTwoNodeFencing(YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         if (nodes is not [var one, var other]) return;
-        if (one.Fence.Count == 0 != (other.Fence.Count == 0))
+        if (one.FencingLevels.Count == 0 != (other.FencingLevels.Count == 0))
         {
-            var (with, without) = one.Fence.Count > 0 ? (one.Name, other.Name) : (other.Name, one.Name);
+            var (with, without) = one.FencingLevels.Count > 0 ? (one.Name, other.Name) : (other.Name, one.Name);
             file.AddWarning("nodes", $"has a fence device for {Printable.Escape(with)} but none for {Printable.Escape(without)}. Only {Printable.Escape(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
         }
         if (!IsSelfFencingEffective(nodes, quorum) && nodes.Exists(static node => node.Watchdog is not null))
@@ -187,12 +187,12 @@ internal sealed partial class ConfigurationReader
     private static bool IsSelfFencingEffective(List<NodeConfiguration> nodes, QuorumConfiguration quorum) => nodes.Count > 2 || quorum.Mode != QuorumMode.TwoNode || quorum.Witness is not null;
 
     /// <summary>Warns if an exclusive resource can run on a node without fencing. If that node fails, the resource stays blocked until an operator confirms that the node is down.</summary>
-    private static void WarnOfUnfencedNodes(MapBinder map, Failover.ResourceSpec resource, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private static void WarnOfUnfencedNodes(YamlMapBinder map, Failover.ResourceSpec resource, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         if (!resource.Exclusive) return;
         NodeId[] unfenced =
         [
-            .. nodes.Where(node => (resource.Only.Count == 0 || resource.Only.Contains(node.Id)) && node.Fence.Count == 0 && !(node.Watchdog is not null && IsSelfFencingEffective(nodes, quorum))).Select(static node => node.Id),
+            .. nodes.Where(node => (resource.Only.Count == 0 || resource.Only.Contains(node.Id)) && node.FencingLevels.Count == 0 && !(node.Watchdog is not null && IsSelfFencingEffective(nodes, quorum))).Select(static node => node.Id),
         ];
         if (unfenced.Length == 0 || resource.Only.Count == 1) return;
         var names = Printable.Escape(FormatNodeNames(unfenced, nodes), 200);

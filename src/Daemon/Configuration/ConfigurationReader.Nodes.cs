@@ -11,19 +11,19 @@ internal sealed partial class ConfigurationReader
     private const ulong VotesMax = 1_000_000;
 
     // The line on which each node name, id and address first appears, for reporting duplicates.
-    private readonly Dictionary<string, int> _names = new(StringComparer.Ordinal);
-    private readonly Dictionary<ushort, int> _ids = [];
-    private readonly Dictionary<IPEndPoint, int> _addresses = [];
+    private readonly Dictionary<string, int> _seenNodeNames = new(StringComparer.Ordinal);
+    private readonly Dictionary<ushort, int> _seenNodeIds = [];
+    private readonly Dictionary<IPEndPoint, int> _seenLinkAddresses = [];
 
-    private List<NodeConfiguration> ReadNodes(MapBinder file, string? self)
+    private List<NodeConfiguration> ReadNodes(YamlMapBinder file, string? self)
     {
         const string Remedy = "Use a list with one entry per node, such as - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }.";
         if (file.Require("nodes", Remedy) is not { } location) return [];
         var errorsBefore = _errors.Errors.Count;
         var items = file.ReadList("nodes", Remedy);
         if (_errors.Errors.Count > errorsBefore) return [];
-        if (items.Count == 0) _errors.Add(location, "nodes", $"is an empty list, but must have 1 to {NodeTable.Max} nodes. {Remedy}");
-        if (items.Count > NodeTable.Max) _errors.Add(location, "nodes", $"has {items.Count} entries, above the maximum of {NodeTable.Max}. Remove some nodes.");
+        if (items.Count == 0) _errors.Add(location, "nodes", $"is an empty list, but must have 1 to {NodeTable.NodesMax} nodes. {Remedy}");
+        if (items.Count > NodeTable.NodesMax) _errors.Add(location, "nodes", $"has {items.Count} entries, above the maximum of {NodeTable.NodesMax}. Remove some nodes.");
 
         List<NodeConfiguration> nodes = [];
         for (var i = 0; i < items.Count; i++)
@@ -31,41 +31,41 @@ internal sealed partial class ConfigurationReader
             if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map) nodes.Add(ReadNode(map));
         }
         CheckNodesConsistent(file, nodes, self);
-        return SharedDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
+        return SharedFenceDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
     }
 
-    private NodeConfiguration ReadNode(MapBinder map)
+    private NodeConfiguration ReadNode(YamlMapBinder map)
     {
         var name = ReadName(map, "name", "Give the node a name, usually its host name.");
-        if (name.Length > 0 && !_names.TryAdd(name, map.LocationOf("name").Line))
-            map.AddError("name", $"is {Printable.Quote(name)}, which the node on line {_names[name]} already uses. Give each node a unique name.");
+        if (name.Length > 0 && !_seenNodeNames.TryAdd(name, map.LocationOf("name").Line))
+            map.AddError("name", $"is {Printable.Quote(name)}, which the node on line {_seenNodeNames[name]} already uses. Give each node a unique name.");
         map.Require("id", "Number the nodes from 1, and never change a node's id.");
         var id = (ushort)map.ReadNumber("id", 1, ushort.MaxValue, 0);
-        if (id != 0 && !_ids.TryAdd(id, map.LocationOf("id").Line))
-            map.AddError("id", $"is {id}, which the node on line {_ids[id]} already uses. Give each node a unique id.");
-        return new NodeConfiguration(name, new NodeId(id), ReadLinks(map), (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1)) { Fence = ReadFence(map), Watchdog = ReadWatchdog(map) };
+        if (id != 0 && !_seenNodeIds.TryAdd(id, map.LocationOf("id").Line))
+            map.AddError("id", $"is {id}, which the node on line {_seenNodeIds[id]} already uses. Give each node a unique id.");
+        return new NodeConfiguration(name, new NodeId(id), ReadLinks(map), (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1)) { FencingLevels = ReadFencingLevels(map), Watchdog = ReadWatchdog(map) };
     }
 
-    private List<IPEndPoint> ReadLinks(MapBinder map)
+    private List<IPEndPoint> ReadLinks(YamlMapBinder map)
     {
         const string Remedy = "List one address per link, such as links: [\"10.0.0.1:5405\"].";
         if (map.Require("links", Remedy) is not { } location) return [];
         var errorsBefore = _errors.Errors.Count;
         var items = map.ReadList("links", Remedy);
-        if (_errors.Errors.Count == errorsBefore && items.Count is 0 or > LinkId.Max)
-            _errors.Add(location, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.Max}. {Remedy}");
+        if (_errors.Errors.Count == errorsBefore && items.Count is 0 or > LinkId.LinksPerNodeMax)
+            _errors.Add(location, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.LinksPerNodeMax}. {Remedy}");
         List<IPEndPoint> links = [];
         for (var i = 0; i < items.Count; i++)
         {
             var address = ReadLink(map, items[i], $"{map.PathOf("links")}[{i}]");
-            if (address is not null && !_addresses.TryAdd(address, items[i].Line))
-                _errors.Add(items[i], $"{map.PathOf("links")}[{i}]", $"is {address}, which is already used on line {_addresses[address]}. Each link of each node needs a unique address and port.");
+            if (address is not null && !_seenLinkAddresses.TryAdd(address, items[i].Line))
+                _errors.Add(items[i], $"{map.PathOf("links")}[{i}]", $"is {address}, which is already used on line {_seenLinkAddresses[address]}. Each link of each node needs a unique address and port.");
             links.Add(address ?? new IPEndPoint(IPAddress.None, 0));
         }
         return links;
     }
 
-    private IPEndPoint? ReadLink(MapBinder map, YamlNode item, string path)
+    private IPEndPoint? ReadLink(YamlMapBinder map, YamlNode item, string path)
     {
         const string Form = "an address and port";
         const string Remedy = "Use a quoted IP address such as \"10.0.0.1:5405\" or \"[fd00::1]:5405\"; host names are not resolved.";
@@ -77,25 +77,25 @@ internal sealed partial class ConfigurationReader
         return null;
     }
 
-    private void CheckNodesConsistent(MapBinder file, List<NodeConfiguration> nodes, string? self)
+    private void CheckNodesConsistent(YamlMapBinder file, List<NodeConfiguration> nodes, string? self)
     {
         if (nodes.Count == 0) return;
         var items = file.ReadList("nodes", "");
         for (var i = 1; i < nodes.Count && nodes.Count == items.Count; i++)
         {
             var location = items[i] is YamlMap map && map.Entries.FirstOrDefault(e => e.Key.Text == "links") is { } entry ? entry.Value : items[i];
-            CheckLinksAgainstFirst(nodes[0], nodes[i], location, i);
+            CheckLinksMatchFirstNode(nodes[0], nodes[i], location, i);
         }
         if (nodes.All(n => n.Votes == 0)) file.AddError("nodes", "has no votes in total, so the cluster can never have quorum. Give at least one node votes: 1, or delete the votes lines (default 1).");
         if (self is not null && nodes.All(n => n.Name != self))
         {
             var names = nodes.Select(n => n.Name).ToList();
-            var nearest = NearestKey.Find(self, names);
+            var nearest = SpellingSuggester.FindClosest(self, names);
             file.AddError("nodes", $"does not include this node, {Printable.Quote(self)}; it lists only {string.Join(", ", names)}. Add the node, or start with --node {nearest ?? names[0]}.");
         }
     }
 
-    private void CheckLinksAgainstFirst(NodeConfiguration first, NodeConfiguration node, YamlNode location, int index)
+    private void CheckLinksMatchFirstNode(NodeConfiguration first, NodeConfiguration node, YamlNode location, int index)
     {
         if (node.Links.Count == 0 || first.Links.Count == 0) return;
         if (node.Links.Count != first.Links.Count)
@@ -109,11 +109,11 @@ internal sealed partial class ConfigurationReader
             if (address.Port == 0 || firstNodeAddress.Port == 0) continue;
             var at = location is YamlList list ? list.Items[link] : location;
             if (IPAddress.IsLoopback(address.Address) != IPAddress.IsLoopback(firstNodeAddress.Address))
-                _errors.Warn(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
+                _errors.AddWarning(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
             if (address.AddressFamily == firstNodeAddress.AddressFamily) continue;
-            _errors.Add(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {FamilyName(firstNodeAddress)} on this link. Use the same IP version for all addresses of a link.");
+            _errors.Add(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress)} on this link. Use the same IP version for all addresses of a link.");
         }
     }
 
-    private static string FamilyName(IPEndPoint address) => address.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
+    private static string GetAddressFamilyName(IPEndPoint address) => address.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
 }

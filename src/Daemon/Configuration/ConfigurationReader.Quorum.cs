@@ -13,7 +13,7 @@ internal sealed partial class ConfigurationReader
     private static readonly TimeSpan DefaultWitnessTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan DefaultHeuristicsTimeout = TimeSpan.FromSeconds(5);
 
-    private QuorumConfiguration ReadQuorum(MapBinder file, List<NodeConfiguration> nodes)
+    private QuorumConfiguration ReadQuorum(YamlMapBinder file, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Use a value such as quorum: { mode: majority }, or delete the line.";
         var map = file.ReadMap("quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale", "expected_votes", "expected_votes_tracking", "witness");
@@ -37,28 +37,28 @@ internal sealed partial class ConfigurationReader
             tieBreaker,
             tieBreakerNodes,
             map.ReadBool("allow_downscale", false),
-            map.Find("expected_votes") is null ? null : (ulong?)map.ReadNumber("expected_votes", 1, (long)(VotesMax * NodeTable.Max), 1),
+            map.Find("expected_votes") is null ? null : (ulong?)map.ReadNumber("expected_votes", 1, (long)(VotesMax * NodeTable.NodesMax), 1),
             map.ReadBool("expected_votes_tracking", false),
             ReadWitness(map, nodes));
         if (_errors.Errors.Count > errorsBefore || nodes.All(node => node.Votes == 0)) return QuorumConfiguration.Default;
-        CheckQuorum(map, quorum.Options(nodes[0].Id, nodes));
+        CheckQuorum(map, quorum.CreateOptions(nodes[0].Id, nodes));
         return quorum;
     }
 
-    private void WarnOfDefaultQuorum(MapBinder file, List<NodeConfiguration> nodes)
+    private void WarnOfDefaultQuorum(YamlMapBinder file, List<NodeConfiguration> nodes)
     {
-        foreach (var (key, warning) in QuorumValidator.Warnings(QuorumConfiguration.Default.Options(nodes[0].Id, nodes)))
-            _errors.Warn(file.LocationOf("nodes"), key, warning);
+        foreach (var (key, warning) in QuorumValidator.FindWarnings(QuorumConfiguration.Default.CreateOptions(nodes[0].Id, nodes)))
+            _errors.AddWarning(file.LocationOf("nodes"), key, warning);
     }
 
     /// <summary>Reports inconsistent quorum settings, each at the source location of the key concerned.</summary>
-    private void CheckQuorum(MapBinder map, QuorumOptions options)
+    private void CheckQuorum(YamlMapBinder map, QuorumOptions options)
     {
-        foreach (var (key, error) in QuorumValidator.Check(options)) _errors.Add(FindSourceLocation(map, key), key, error);
-        foreach (var (key, warning) in QuorumValidator.Warnings(options)) _errors.Warn(FindSourceLocation(map, key), key, warning);
+        foreach (var (key, error) in QuorumValidator.FindErrors(options)) _errors.Add(FindSourceLocation(map, key), key, error);
+        foreach (var (key, warning) in QuorumValidator.FindWarnings(options)) _errors.AddWarning(FindSourceLocation(map, key), key, warning);
     }
 
-    private static YamlNode FindSourceLocation(MapBinder map, string key)
+    private static YamlNode FindSourceLocation(YamlMapBinder map, string key)
     {
         var words = key.Split('.');
         var location = map.LocationOf(words.Length > 1 ? words[1] : "");
@@ -66,7 +66,7 @@ internal sealed partial class ConfigurationReader
         return child.Entries.FirstOrDefault(entry => entry.Key.Text == words[2])?.Value ?? child;
     }
 
-    private (TieBreakerKind Kind, IReadOnlyList<NodeId> Nodes) ReadTieBreaker(MapBinder map, List<NodeConfiguration> nodes)
+    private (TieBreakerKind Kind, IReadOnlyList<NodeId> Nodes) ReadTieBreaker(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
         if (map.Find("tie_breaker") is not YamlList list)
             return (map.ReadChoice("tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest), ("highest", TieBreakerKind.Highest)), []);
@@ -81,7 +81,7 @@ internal sealed partial class ConfigurationReader
         return (TieBreakerKind.List, chosen);
     }
 
-    private WitnessConfiguration? ReadWitness(MapBinder quorum, List<NodeConfiguration> nodes)
+    private WitnessConfiguration? ReadWitness(YamlMapBinder quorum, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }.";
         var map = quorum.ReadMap("witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics", "heuristics_timeout", "tie_breaker");
@@ -97,7 +97,7 @@ internal sealed partial class ConfigurationReader
             host,
             port,
             algorithm,
-            (ulong)map.ReadNumber("votes", 1, (long)(VotesMax * NodeTable.Max), (long)votes),
+            (ulong)map.ReadNumber("votes", 1, (long)(VotesMax * NodeTable.NodesMax), (long)votes),
             new TlsFiles
             {
                 Authorities = ReadWitnessFile(map, "ca_file", "the CA certificates that sign the witness and node certificates"),
@@ -110,7 +110,7 @@ internal sealed partial class ConfigurationReader
             tieBreakerNodes);
     }
 
-    private static (string Host, int Port) ReadWitnessAddress(MapBinder map)
+    private static (string Host, int Port) ReadWitnessAddress(YamlMapBinder map)
     {
         const string Form = "a host name or IP address with a port";
         const string Remedy = "Examples: \"witness.example:5403\", \"192.0.2.7:5403\" or \"[2001:db8::7]:5403\".";
@@ -126,7 +126,7 @@ internal sealed partial class ConfigurationReader
         return ("", 0);
     }
 
-    private string ReadWitnessFile(MapBinder map, string key, string what)
+    private string ReadWitnessFile(YamlMapBinder map, string key, string what)
     {
         var remedy = $"Set it to the PEM file that contains {what}; the path is relative to the configuration file.";
         map.Require(key, remedy);
@@ -134,7 +134,7 @@ internal sealed partial class ConfigurationReader
     }
 
     /// <summary>Parses a list of health check commands (witness heuristics or resource probes). Each command is one string that is split at spaces.</summary>
-    private List<IReadOnlyList<string>> ReadCommandLines(MapBinder map, string key)
+    private List<IReadOnlyList<string>> ReadCommandLines(YamlMapBinder map, string key)
     {
         const string Form = "a command with its arguments";
         var remedy = $"Use the program's absolute path; no shell is involved. Example: {key}: [\"/usr/bin/ping -c 1 192.0.2.1\"].";

@@ -13,7 +13,7 @@ namespace Membership.Daemon.Configuration;
 internal sealed partial class ConfigurationReader
 {
     /// <summary>The maximum length of a unit name that systemd accepts.</summary>
-    private const int UnitNameMax = 255;
+    private const int UnitNameLengthMax = 255;
 
     private static readonly TimeSpan DefaultCheckInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromSeconds(60);
@@ -36,7 +36,7 @@ internal sealed partial class ConfigurationReader
     // The line on which each virtual IP address first appears, for reporting duplicates.
     private readonly Dictionary<IPAddress, int> _resourceAddresses = [];
 
-    private (string Type, string Settings) ReadTypeAndSettings(MapBinder map, List<NodeConfiguration> nodes)
+    private (string Type, string Settings) ReadResourceTypeAndSettings(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
         map.Require("type", "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
@@ -44,29 +44,29 @@ internal sealed partial class ConfigurationReader
         var typeKeys = KeysByResourceType.First(each => each.Type == type).Words;
         foreach (var key in KeysByResourceType.SelectMany(each => each.Words).Distinct().Where(key => !typeKeys.Contains(key) && map.Find(key) is not null))
         {
-            var others = MapBinder.JoinWithOr(KeysByResourceType.Where(each => each.Words.Contains(key)).Select(each => each.Type));
+            var others = YamlMapBinder.JoinWithOr(KeysByResourceType.Where(each => each.Words.Contains(key)).Select(each => each.Type));
             map.AddError(key, $"is valid only for type {others}, not for {type}. Delete it, or set type: {others}.");
         }
         var settings = type switch
         {
-            "ip" => ReadIp(map, nodes),
-            "systemd" => ReadSystemd(map),
-            "script" => ReadScript(map),
-            "hook" => ReadHook(map),
+            "ip" => ReadVirtualIpSettings(map, nodes),
+            "systemd" => ReadSystemdSettings(map),
+            "script" => ReadScriptSettings(map),
+            "hook" => ReadHookSettings(map),
             ResourceTypeNames.Consumer => [],
-            _ => ReadProcess(map),
+            _ => ReadProcessSettings(map),
         };
         return (type, settings.ToJsonString(CompactJson));
     }
 
-    private static JsonObject ReadSystemd(MapBinder map)
+    private static JsonObject ReadSystemdSettings(YamlMapBinder map)
     {
         const string Remedy = "Example: unit: nginx.service.";
         var settings = new JsonObject();
         map.Require("unit", Remedy);
         if (map.ReadString("unit", "a systemd unit name", Remedy) is { } unit)
         {
-            var isUnit = unit.Length is >= 1 and <= UnitNameMax && char.IsAsciiLetterOrDigit(unit[0]) && unit.All(c => char.IsAsciiLetterOrDigit(c) || c is ':' or '-' or '_' or '.' or '\\' or '@');
+            var isUnit = unit.Length is >= 1 and <= UnitNameLengthMax && char.IsAsciiLetterOrDigit(unit[0]) && unit.All(c => char.IsAsciiLetterOrDigit(c) || c is ':' or '-' or '_' or '.' or '\\' or '@');
             if (!isUnit) map.AddError("unit", $"is {Printable.Quote(unit)}, but must be a systemd unit name. {Remedy}");
             settings["unit"] = UnitSuffixes.Any(suffix => unit.EndsWith(suffix, StringComparison.Ordinal)) ? unit : $"{unit}.service";
         }
@@ -74,7 +74,7 @@ internal sealed partial class ConfigurationReader
         return settings;
     }
 
-    private JsonObject ReadScript(MapBinder map)
+    private JsonObject ReadScriptSettings(YamlMapBinder map)
     {
         const string Remedy = "Use the name of a script in /etc/init.d or /etc/membership/resource.d, such as script: httpd, or an absolute path.";
         var settings = new JsonObject();
@@ -98,7 +98,7 @@ internal sealed partial class ConfigurationReader
         return settings;
     }
 
-    private JsonArray ReadArguments(MapBinder map)
+    private JsonArray ReadArguments(YamlMapBinder map)
     {
         var words = new JsonArray();
         foreach (var (text, at, path) in map.ReadStringOrStrings("arguments", "an argument to pass before start, stop or status", "Example: arguments: [r0]."))
@@ -110,7 +110,7 @@ internal sealed partial class ConfigurationReader
     }
 
     /// <summary>Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).</summary>
-    private static void ReadServiceTimeouts(MapBinder map, JsonObject settings)
+    private static void ReadServiceTimeouts(YamlMapBinder map, JsonObject settings)
     {
         var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
         var timeout = map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
@@ -119,13 +119,13 @@ internal sealed partial class ConfigurationReader
         ReadStartTimeout(map, settings);
     }
 
-    private static void ReadStartTimeout(MapBinder map, JsonObject settings)
+    private static void ReadStartTimeout(YamlMapBinder map, JsonObject settings)
     {
         if (map.Find("start_timeout") is null) return;
         settings["start_timeout_ms"] = (long)map.ReadDuration("start_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), DefaultStartTimeout).TotalMilliseconds;
     }
 
-    private JsonObject ReadHook(MapBinder map)
+    private JsonObject ReadHookSettings(YamlMapBinder map)
     {
         var settings = new JsonObject();
         if (map.Find("started") is null && map.Find("stopped") is null) map.Require("started", "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: for when it stops.");
@@ -135,7 +135,7 @@ internal sealed partial class ConfigurationReader
         return settings;
     }
 
-    private JsonObject ReadProcess(MapBinder map)
+    private JsonObject ReadProcessSettings(YamlMapBinder map)
     {
         var settings = new JsonObject();
         map.Require("command", "List the program and its arguments, such as command: [/usr/bin/report, --serve].");
@@ -155,7 +155,7 @@ internal sealed partial class ConfigurationReader
     }
 
     /// <summary>Parses a command given as a list of program and arguments. Returns null if the key is absent or has no usable entries.</summary>
-    private JsonArray? ReadCommand(MapBinder map, string key, string example)
+    private JsonArray? ReadCommand(YamlMapBinder map, string key, string example)
     {
         if (map.Find(key) is null) return null;
         var remedy = $"Use a list with one entry per argument, such as {key}: {example}. No shell is involved.";
@@ -170,7 +170,7 @@ internal sealed partial class ConfigurationReader
         return words.Count == 0 ? null : words;
     }
 
-    private static string? ReadDirectory(MapBinder map)
+    private static string? ReadDirectory(YamlMapBinder map)
     {
         const string Form = "an absolute path";
         const string Remedy = "Example: /var/lib/report.";
@@ -179,7 +179,7 @@ internal sealed partial class ConfigurationReader
         return directory;
     }
 
-    private JsonObject ReadEnvironment(MapBinder map)
+    private JsonObject ReadEnvironment(YamlMapBinder map)
     {
         SortedDictionary<string, string> variables = new(StringComparer.Ordinal);
         foreach (var (key, value) in map.ReadEntries("environment", "Example: environment: { LANG: C.UTF-8 }."))
@@ -194,7 +194,7 @@ internal sealed partial class ConfigurationReader
         return new JsonObject(variables.Select(each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value)));
     }
 
-    private JsonObject ReadIp(MapBinder map, List<NodeConfiguration> nodes)
+    private JsonObject ReadVirtualIpSettings(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
         const string Form = "an IP address";
         const string Remedy = "Example: 10.0.0.100/24 or fd00::100/64. Without a prefix length, that of the interface is used.";
@@ -212,12 +212,12 @@ internal sealed partial class ConfigurationReader
         return settings;
     }
 
-    private static string? ReadInterface(MapBinder map)
+    private static string? ReadInterface(YamlMapBinder map)
     {
         const string Form = "the name of a network interface";
         const string Remedy = "Use a name such as eth0, or delete the line to select the interface from the routing table.";
         if (map.ReadString("interface", Form, Remedy) is not { } name) return null;
-        var isName = name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
+        var isName = name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
         if (!isName) map.AddError("interface", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
         return name;
     }

@@ -9,7 +9,7 @@ namespace Membership.Daemon.Configuration;
 /// <content>Parses the keys that all types in the <c>resources</c> section share. Type-specific keys are parsed in <c>ConfigurationReader.ResourceTypes.cs</c>.</content>
 internal sealed partial class ConfigurationReader
 {
-    private const int ResourceNameMax = 64;
+    private const int ResourceNameLengthMax = 64;
     private const int RestartsMax = 1000;
 
     private static readonly string[] ResourceKeys =
@@ -19,45 +19,45 @@ internal sealed partial class ConfigurationReader
     ];
 
     // The line on which each resource name first appears, for reporting duplicates.
-    private readonly Dictionary<string, int> _resources = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _seenResourceNames = new(StringComparer.Ordinal);
 
-    private List<ResourceSpec> ReadResources(MapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private List<ResourceSpec> ReadResources(YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         const string Remedy = "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
         var items = file.ReadList("resources", Remedy);
         if (items.Count > ConfigurationLimits.ResourcesMax) file.AddError("resources", $"has {items.Count} entries, above the maximum of {ConfigurationLimits.ResourcesMax}. Combine related services into one resource.");
 
-        List<(string Name, MapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
+        List<(string Name, YamlMapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
         for (var i = 0; i < Math.Min(items.Count, ConfigurationLimits.ResourcesMax); i++)
         {
             if (file.ReadMap(items[i], $"resources[{i}]", Remedy, ResourceKeys) is { } map) named.Add((ReadResourceName(map), map));
         }
-        List<(ResourceSpec Spec, MapBinder Map)> resources = [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
+        List<(ResourceSpec Spec, YamlMapBinder Map)> resources = [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
         return [.. resources.Select(each => each.Spec)];
     }
 
-    private string ReadResourceName(MapBinder map)
+    private string ReadResourceName(YamlMapBinder map)
     {
         const string Form = "1 to 64 letters, digits, dots, dashes or underscores";
         const string Remedy = "Give the resource a name, such as name: web-ip.";
         map.Require("name", Remedy);
         if (map.ReadString("name", Form, Remedy) is not { } name) return "";
-        var isName = name.Length is >= 1 and <= ResourceNameMax && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+        var isName = name.Length is >= 1 and <= ResourceNameLengthMax && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
         if (!isName) map.AddError("name", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
-        else if (!_resources.TryAdd(name, map.LocationOf("name").Line)) map.AddError("name", $"is {name}, which the resource on line {_resources[name]} already uses. Give each resource a unique name.");
+        else if (!_seenResourceNames.TryAdd(name, map.LocationOf("name").Line)) map.AddError("name", $"is {name}, which the resource on line {_seenResourceNames[name]} already uses. Give each resource a unique name.");
         return name;
     }
 
-    private ResourceSpec ReadResource(string name, MapBinder map, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private ResourceSpec ReadResource(string name, YamlMapBinder map, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
-        var (type, settings) = ReadTypeAndSettings(map, nodes);
+        var (type, settings) = ReadResourceTypeAndSettings(map, nodes);
         var only = ReadNodeNames(map, "only", nodes);
         var (failback, failbackAfter) = ReadFailback(map);
         var isExclusive = map.ReadBool("exclusive", false);
         var resource = new ResourceSpec(name, type, settings)
         {
-            Prefer = ReadPrefer(map, nodes, only),
+            Prefer = ReadPreferredNodes(map, nodes, only),
             Only = [.. only.Order()],
             With = ReadColocation(map, name),
             After = ReadResourceReferences(map, "after", name),
@@ -71,12 +71,12 @@ internal sealed partial class ConfigurationReader
             ServesBothSides = map.ReadChoice("split", false, ("serve-both", true)),
             FencesOnStopFailure = map.ReadChoice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
         };
-        CheckSplit(map, resource, quorum);
+        CheckSplitBrainPolicy(map, resource, quorum);
         WarnOfUnfencedNodes(map, resource, nodes, quorum);
         return resource;
     }
 
-    private void CheckSplit(MapBinder map, ResourceSpec resource, QuorumConfiguration quorum)
+    private void CheckSplitBrainPolicy(YamlMapBinder map, ResourceSpec resource, QuorumConfiguration quorum)
     {
         if (resource is { ServesBothSides: true, Exclusive: true }) map.AddError("split", "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
         // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now decides.
@@ -85,7 +85,7 @@ internal sealed partial class ConfigurationReader
             _errors.Add(map.LocationOf("exclusive"), map.Path, "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
     }
 
-    private static (Failback When, TimeSpan After) ReadFailback(MapBinder map)
+    private static (Failback When, TimeSpan After) ReadFailback(YamlMapBinder map)
     {
         const string Form = "never, always or after DURATION";
         const string Remedy = "Example: failback: after 10m.";
@@ -101,7 +101,7 @@ internal sealed partial class ConfigurationReader
         return (Failback.Never, TimeSpan.Zero);
     }
 
-    private List<NodeId> ReadPrefer(MapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
+    private List<NodeId> ReadPreferredNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
     {
         var prefer = ReadNodeNames(map, "prefer", nodes);
         var excluded = only.Count == 0 ? [] : prefer.Except(only).ToList();
@@ -112,7 +112,7 @@ internal sealed partial class ConfigurationReader
     internal static string FormatNodeNames(IEnumerable<NodeId> chosen, IReadOnlyList<NodeConfiguration> nodes) =>
         string.Join(", ", chosen.Select(id => nodes.First(node => node.Id == id).Name));
 
-    private List<NodeId> ReadNodeNames(MapBinder map, string key, List<NodeConfiguration> nodes)
+    private List<NodeId> ReadNodeNames(YamlMapBinder map, string key, List<NodeConfiguration> nodes)
     {
         List<NodeId> chosen = [];
         if (nodes.Count == 0) return chosen;   // already reported as an error in the nodes section
@@ -130,7 +130,7 @@ internal sealed partial class ConfigurationReader
         nodes.Find(node => node.Name == text)
         ?? (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? nodes.Find(node => node.Id.Value == id) : null);
 
-    private string? ReadColocation(MapBinder map, string self)
+    private string? ReadColocation(YamlMapBinder map, string self)
     {
         if (map.Find("with") is not YamlList) return ReadResourceReferences(map, "with", self).FirstOrDefault();
         map.AddError("with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
@@ -138,18 +138,18 @@ internal sealed partial class ConfigurationReader
     }
 
     /// <summary>Parses a list of references to other resources. The result is sorted, so the order in the file makes no difference.</summary>
-    private List<string> ReadResourceReferences(MapBinder map, string key, string self)
+    private List<string> ReadResourceReferences(YamlMapBinder map, string key, string self)
     {
         const string Remedy = "Use a name from the resources section.";
         HashSet<string> others = new(StringComparer.Ordinal);
         foreach (var (name, at, path) in map.ReadStringOrStrings(key, "the name of a resource", Remedy))
         {
-            if (!_resources.ContainsKey(name)) _errors.Add(at, path, () => $"is {Printable.Quote(name)}, which is not a configured resource. {SuggestNearest(name, _resources.Keys.Where(each => each != self), Remedy)}");
+            if (!_seenResourceNames.ContainsKey(name)) _errors.Add(at, path, () => $"is {Printable.Quote(name)}, which is not a configured resource. {SuggestNearest(name, _seenResourceNames.Keys.Where(each => each != self), Remedy)}");
             else if (name == self) _errors.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
             else if (!others.Add(name)) _errors.Add(at, path, () => $"is {name}, which is already in the list. Delete the duplicate.");
         }
         return [.. others.Order(StringComparer.Ordinal)];
     }
 
-    private static string SuggestNearest(string word, IEnumerable<string> known, string remedy) => NearestKey.Find(word, known) is { } nearest ? $"Did you mean {nearest}?" : remedy;
+    private static string SuggestNearest(string word, IEnumerable<string> known, string remedy) => SpellingSuggester.FindClosest(word, known) is { } nearest ? $"Did you mean {nearest}?" : remedy;
 }

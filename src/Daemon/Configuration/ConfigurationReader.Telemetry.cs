@@ -11,12 +11,12 @@ internal sealed partial class ConfigurationReader
     /// <summary>The standard OTLP port for HTTP. The standard port for gRPC is 4317.</summary>
     private const int HttpCollectorPort = 4318;
 
-    private TelemetryConfiguration ReadTelemetry(MapBinder file)
+    private TelemetryConfiguration ReadTelemetry(YamlMapBinder file)
     {
         const string Remedy = "Use a value such as telemetry: { otlp: \"http://127.0.0.1:4317\" }, or delete the line.";
         var fallback = TelemetryConfiguration.Default;
         if (file.ReadMap("telemetry", Remedy, "otlp", "protocol", "interval", "traces", "groups") is not { } map) return fallback;
-        var collector = ReadCollector(map);
+        var collector = ReadOtlpCollectorUri(map);
         return new TelemetryConfiguration(
             collector,
             map.ReadChoice("protocol", collector?.Port == HttpCollectorPort ? OtlpProtocol.Http : fallback.Protocol, ("grpc", OtlpProtocol.Grpc), ("http", OtlpProtocol.Http)),
@@ -25,7 +25,7 @@ internal sealed partial class ConfigurationReader
             ReadMonitoredGroups(map));
     }
 
-    private static Uri? ReadCollector(MapBinder map)
+    private static Uri? ReadOtlpCollectorUri(YamlMapBinder map)
     {
         const string Form = "the URL of an OTLP collector";
         const string Remedy = "Example: http://127.0.0.1:4317.";
@@ -39,13 +39,13 @@ internal sealed partial class ConfigurationReader
         return null;
     }
 
-    private List<string> ReadMonitoredGroups(MapBinder map)
+    private List<string> ReadMonitoredGroups(YamlMapBinder map)
     {
         const string Remedy = "Use the name of a process group.";
         List<string> names = [];
         foreach (var (name, at, path) in map.ReadStrings("groups", "Use a list of names, such as groups: [orders].", "the name of a group", Remedy))
         {
-            if (GroupName.Check(name) is { } error) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a valid group name: {error}. {Remedy}");
+            if (GroupName.Validate(name) is { } error) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a valid group name: {error}. {Remedy}");
             else if (names.Contains(name)) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is already in the list. Delete the duplicate.");
             else names.Add(name);
         }

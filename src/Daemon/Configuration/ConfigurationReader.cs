@@ -26,14 +26,14 @@ internal sealed partial class ConfigurationReader
         ["cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "fencing", "api", "telemetry", "resources"];
 
     private readonly ConfigurationErrorList _errors;
-    private readonly IReadOnlyDictionary<string, AgentQueryResult>? _agents;
+    private readonly IReadOnlyDictionary<string, FenceAgentQueryResult>? _fenceAgentResults;
     private readonly string _directory;
     private readonly string _file;
 
-    private ConfigurationReader(string file, ConfigurationErrorList errors, IReadOnlyDictionary<string, AgentQueryResult>? agents)
+    private ConfigurationReader(string file, ConfigurationErrorList errors, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents)
     {
         _errors = errors;
-        _agents = agents;
+        _fenceAgentResults = agents;
         _file = Path.GetFullPath(file);
         _directory = Path.GetDirectoryName(_file) ?? "/";
     }
@@ -42,29 +42,29 @@ internal sealed partial class ConfigurationReader
     /// <param name="agents">The metadata of the locally installed fence agents, or null to skip the validation of agent parameters.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
-    public static ConfigurationResult ReadFile(string file, string? self, IReadOnlyDictionary<string, AgentQueryResult>? agents = null) => Read(file, YamlReader.ReadFile(file), self, agents);
+    public static ConfigurationResult ReadFile(string file, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null) => Read(file, YamlReader.ReadFile(file), self, agents);
 
     /// <summary>Parses the contents of a configuration file. <paramref name="file"/> is the path as the operator gave it, and appears in error messages.</summary>
-    public static ConfigurationResult Read(string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, AgentQueryResult>? agents = null)
+    public static ConfigurationResult Read(string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null)
     {
         var errors = new ConfigurationErrorList(file);
-        return Read(file, MapBinder.FromFile(bytes, errors, "cluster: web", TopLevelKeys), errors, self, agents);
+        return Read(file, YamlMapBinder.FromFile(bytes, errors, "cluster: web", TopLevelKeys), errors, self, agents);
     }
 
     /// <summary>Validates an already parsed YAML map as if it were the content of the given file.</summary>
     public static ConfigurationResult Read(string file, YamlMap content)
     {
         var errors = new ConfigurationErrorList(file);
-        return Read(file, new MapBinder(content, "", errors, TopLevelKeys), errors, null, null);
+        return Read(file, new YamlMapBinder(content, "", errors, TopLevelKeys), errors, null, null);
     }
 
-    private static ConfigurationResult Read(string file, MapBinder? map, ConfigurationErrorList errors, string? self, IReadOnlyDictionary<string, AgentQueryResult>? agents)
+    private static ConfigurationResult Read(string file, YamlMapBinder? map, ConfigurationErrorList errors, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents)
     {
-        var configuration = map is null ? null : new ConfigurationReader(file, errors, agents).Bind(map, self);
-        return new ConfigurationResult(errors.IsEmpty ? configuration : null, errors.Errors, errors.Warnings);
+        var configuration = map is null ? null : new ConfigurationReader(file, errors, agents).BindConfiguration(map, self);
+        return new ConfigurationResult(errors.HasNoErrors ? configuration : null, errors.Errors, errors.Warnings);
     }
 
-    private ClusterConfiguration Bind(MapBinder file, string? self)
+    private ClusterConfiguration BindConfiguration(YamlMapBinder file, string? self)
     {
         var nodes = ReadNodes(file, self);
         var linkCount = nodes.Count == 0 ? 1 : nodes[0].Links.Count;
@@ -73,12 +73,12 @@ internal sealed partial class ConfigurationReader
         WarnOfTwoNodeFencing(file, nodes, quorum);
         return new ClusterConfiguration
         {
-            File = _file,
-            Cluster = ReadName(file, "cluster", "Give the cluster a name, such as cluster: web."),
+            FilePath = _file,
+            ClusterName = ReadName(file, "cluster", "Give the cluster a name, such as cluster: web."),
             KeyFile = ReadKeyFile(file),
             Timing = timing,
             LinkPolicy = file.ReadChoice("link_policy", LinkPolicy.Passive, ("passive", LinkPolicy.Passive), ("active", LinkPolicy.Active), ("round-robin", LinkPolicy.RoundRobin)),
-            LinkPriorities = ReadPriorities(file, linkCount),
+            LinkPriorities = ReadLinkPriorities(file, linkCount),
             DatagramBytesMax = (int)file.ReadSize("datagram_max", 1232, DatagramBytesLimit, 8952),
             Ring = ReadRing(file),
             Quorum = quorum,
@@ -86,38 +86,38 @@ internal sealed partial class ConfigurationReader
             Api = ReadApi(file),
             Telemetry = ReadTelemetry(file),
             Resources = ReadResources(file, nodes, quorum),
-            Fencing = ReadFencing(file, nodes, timing),
-            Table = new NodeTable(nodes.Count == 0 || !_errors.IsEmpty ? [new NodeId(1)] : nodes.Select(n => n.Id)),
+            Fencing = ReadFencingSection(file, nodes, timing),
+            NodeTable = new NodeTable(nodes.Count == 0 || !_errors.HasNoErrors ? [new NodeId(1)] : nodes.Select(n => n.Id)),
         };
     }
 
-    internal static string ReadName(MapBinder map, string key, string remedy)
+    internal static string ReadName(YamlMapBinder map, string key, string remedy)
     {
         map.Require(key, remedy);
         if (map.ReadString(key, NameSyntax, remedy) is not { } text) return "";
-        if (!IsName(text)) map.AddError(key, $"is {Printable.Quote(text)}, but must be {NameSyntax}. {remedy}");
+        if (!IsValidName(text)) map.AddError(key, $"is {Printable.Quote(text)}, but must be {NameSyntax}. {remedy}");
         return text;
     }
 
     internal const string NameSyntax = "1 to 63 letters, digits, dots, dashes or underscores, starting with a letter or digit";
 
-    internal static bool IsName(string text) =>
+    internal static bool IsValidName(string text) =>
         text.Length is >= 1 and <= 63 && char.IsAsciiLetterOrDigit(text[0]) && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
-    private string ReadKeyFile(MapBinder file)
+    private string ReadKeyFile(YamlMapBinder file)
     {
         const string Remedy = "Set it to the path of the cluster's key file, relative to the configuration file, such as key_file: web.key.";
         file.Require("key_file", Remedy);
         return file.ReadFilePath("key_file", _directory, Remedy) ?? "";
     }
 
-    private TimingConfiguration ReadTiming(MapBinder file)
+    private TimingConfiguration ReadTiming(YamlMapBinder file)
     {
         if (file.Find("timing") is not YamlMap)
             return file.ReadChoice("timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan), ("wan", TimingConfiguration.Wan));
         var map = file.ReadMap("timing", "", "token", "consensus", "link_down")!;   // the check above ensures that timing is a map
         var errorsBefore = _errors.Errors.Count;
-        var token = map.ReadDuration("token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenMinMs), TimeSpan.FromMilliseconds(ConfigurationLimits.TokenMaxMs), TimingConfiguration.Lan.Token);
+        var token = map.ReadDuration("token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMinMs), TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMaxMs), TimingConfiguration.Lan.TokenTimeout);
         var consensus = map.ReadDuration("consensus", TimeSpan.FromMilliseconds(60), TimeSpan.FromSeconds(120), token * 1.2);
         var linkDown = map.ReadDuration("link_down", TimeSpan.FromMilliseconds(30), TimeSpan.FromSeconds(45), token * 0.6);
         if (_errors.Errors.Count > errorsBefore) return TimingConfiguration.Lan;
@@ -125,10 +125,10 @@ internal sealed partial class ConfigurationReader
             map.AddError("consensus", $"is {Units.Format(consensus)}, below 1.2 x token ({Units.Format(token * 1.2)}). Raise it, or delete the line (default 1.2 x token).");
         if (linkDown > token * 0.75)
             map.AddError("link_down", $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). Lower it, or delete the line (default 0.6 x token).");
-        return new TimingConfiguration(TimingConfiguration.Custom, token, consensus, linkDown);
+        return new TimingConfiguration(TimingConfiguration.CustomProfileName, token, consensus, linkDown);
     }
 
-    private static int[] ReadPriorities(MapBinder file, int linkCount)
+    private static int[] ReadLinkPriorities(YamlMapBinder file, int linkCount)
     {
         var items = file.ReadList("link_priorities", "List one number per link, such as [2, 1].");
         int[] priorities = [.. items.Select((item, i) => (int)file.ReadNumber(item, $"link_priorities[{i}]", 0, 255, 1))];
@@ -137,10 +137,10 @@ internal sealed partial class ConfigurationReader
         return priorities;
     }
 
-    private RingConfiguration ReadRing(MapBinder file)
+    private RingConfiguration ReadRing(YamlMapBinder file)
     {
         var fallback = new Totem.TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) };
-        var defaults = new RingConfiguration(fallback.MessageBytesMax, fallback.QueueBytesMax, fallback.WindowBytes, fallback.VisitBytes, fallback.PostTokenBytes, fallback.WindowFrames);
+        var defaults = new RingConfiguration(fallback.MessageBytesMax, fallback.SendQueueBytesMax, fallback.FlowControlWindowBytes, fallback.BytesPerTokenVisitMax, fallback.PostTokenBytes, fallback.FramesInFlightMax);
         if (file.ReadMap("ring", "Use a value such as ring: { post_token: 64KiB }, or delete the line.", "message_max", "queue", "window", "visit", "post_token", "window_frames") is not { } map) return defaults;
         var errorsBefore = _errors.Errors.Count;
         var ring = new RingConfiguration(
@@ -164,7 +164,7 @@ internal sealed partial class ConfigurationReader
         return ring;
     }
 
-    private ApiConfiguration ReadApi(MapBinder file)
+    private ApiConfiguration ReadApi(YamlMapBinder file)
     {
         const string Remedy = "Use a value such as api: { socket: /run/membership/api.sock }, or delete the line.";
         if (file.ReadMap("api", Remedy, "socket", "tcp", "tls", "roles", "page", "page_shows", "page_hosts") is not { } map)
@@ -175,11 +175,11 @@ internal sealed partial class ConfigurationReader
         if (page is not null && !(NodeAddress.TryParseEndPoint(page, out at) && at.Port != 0)) map.AddError("page", $"is {Printable.Quote(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
             map.AddWarning("page", $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
-        var shows = map.ReadChoice("page_shows", PageShows.Nothing, ("nothing", PageShows.Nothing), ("names", PageShows.Names), ("reasons", PageShows.Reasons));
+        var shows = map.ReadChoice("page_shows", PageDetailLevel.Nothing, ("nothing", PageDetailLevel.Nothing), ("names", PageDetailLevel.Names), ("reasons", PageDetailLevel.Reasons));
         return new ApiConfiguration(socket, tcp, at)
         {
-            PageShows = shows,
-            PageHosts = ReadPageHosts(map),
+            PageDetailLevel = shows,
+            PageHostNames = ReadPageHosts(map),
             Tls = ReadTls(map),
             Roles = ReadRoles(map, tcp is not null),
         };

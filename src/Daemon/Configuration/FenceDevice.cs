@@ -15,22 +15,22 @@ internal sealed record FenceDevice(
     public IReadOnlyDictionary<string, string> SecretFiles { get; init; } = new Dictionary<string, string>();
 
     /// <summary>True if the configuration sets <c>off_within</c> explicitly instead of using the default.</summary>
-    public bool HasOffWithin { get; init; }
+    public bool HasExplicitOffTimeout { get; init; }
 
-    /// <summary>True if the device is never used, because it is unclear which node it powers. See <see cref="SharedDevices"/>.</summary>
-    public bool IsAmbiguous { get; init; }
+    /// <summary>True if the device is never used, because it is unclear which node it powers. See <see cref="SharedFenceDevices"/>.</summary>
+    public bool HasAmbiguousTarget { get; init; }
 
     /// <summary>The source location of the device in the configuration file.</summary>
-    public (string Path, int Line, int Column) Source { get; init; } = ("", 0, 0);
+    public (string Path, int Line, int Column) SourceLocation { get; init; } = ("", 0, 0);
 
     /// <summary>The parameter that receives the content of <see cref="SecretFile"/>. If the agent's main secret is already set explicitly, this is <c>password</c>.</summary>
-    public string SecretFileParameter => FenceAgents.GetMainSecretParameter(Agent) is var name && IsSet(name) ? FenceAgents.Password : name;
+    public string SecretFileParameter => FenceAgents.GetMainSecretParameter(Agent) is var name && IsParameterSet(name) ? FenceAgents.PasswordParameter : name;
 
     /// <summary>Returns a parameter's value, treating dashes and underscores as equal, or null if it is not set. As in the agents, the last occurrence wins.</summary>
     public string? GetParameter(string name) => Parameters.LastOrDefault(each => FenceAgents.IsSameParameter(each.Key, name)).Value;
 
     /// <summary>Returns true if the agent receives this parameter, from the configuration or from a secret file.</summary>
-    public bool Provides(string name) => IsSet(name) || (SecretFile is not null && FenceAgents.IsSameParameter(SecretFileParameter, name));
+    public bool ProvidesParameter(string name) => IsParameterSet(name) || (SecretFile is not null && FenceAgents.IsSameParameter(SecretFileParameter, name));
 
-    private bool IsSet(string name) => Parameters.Keys.Concat(SecretFiles.Keys).Any(each => FenceAgents.IsSameParameter(each, name));
+    private bool IsParameterSet(string name) => Parameters.Keys.Concat(SecretFiles.Keys).Any(each => FenceAgents.IsSameParameter(each, name));
 }

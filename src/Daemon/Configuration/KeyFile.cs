@@ -14,7 +14,7 @@ internal static class KeyFile
     public const int FileBytesMax = 64 * 1024;
 
     /// <summary>The highest key id. An id is one byte on the wire, and 0 means no key.</summary>
-    private const int IdMax = 255;
+    private const int KeyIdMax = 255;
 
     private const int SecretBytes = 32;
     private const string LineSyntaxText = "but must have the form \"id active|accepted base64\"";
@@ -26,7 +26,7 @@ internal static class KeyFile
         byte[] bytes;
         try
         {
-            if (FileOwner.CheckPermissions(path) is { } why)
+            if (SecretFilePermissions.CheckPermissions(path) is { } why)
             {
                 errors.Add(new ConfigurationError(path, 0, 0, "", why));
                 return [];
@@ -54,7 +54,7 @@ internal static class KeyFile
         }
         var keys = Parse(path, bytes, errors);
         CryptographicOperations.ZeroMemory(bytes);
-        return errors.IsEmpty ? keys : [];
+        return errors.HasNoErrors ? keys : [];
     }
 
     /// <summary>Parses and validates the contents of a key file.</summary>
@@ -74,18 +74,18 @@ internal static class KeyFile
             if (text.IsEmpty) continue;
             var wrong = ParseLine(text, out var number, secret);
             if (wrong is LineError.None) wrong = CheckDuplicates(keys, (byte)number, secret);
-            if (wrong is LineError.None) keys.Add(new ClusterKey((byte)number, IsActive(text), secret.ToArray()));
+            if (wrong is LineError.None) keys.Add(new ClusterKey((byte)number, IsActiveKeyLine(text), secret.ToArray()));
             else errors.Add(line, (wrong, number), static what => FormatLineError(what.wrong, what.number));
         }
         CryptographicOperations.ZeroMemory(secret);
-        if (!errors.IsEmpty) return [];
-        if (keys.Count > ClusterKey.Max)
-            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.Max}. Delete the oldest keys that are marked accepted."));
+        if (!errors.HasNoErrors) return [];
+        if (keys.Count > ClusterKey.KeysMax)
+            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.KeysMax}. Delete the oldest keys that are marked accepted."));
         var active = keys.Count(k => k.Active);
         if (active != 1)
             errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
                 .Replace(": .", ".", StringComparison.Ordinal)));
-        return errors.IsEmpty ? keys : [];
+        return errors.HasNoErrors ? keys : [];
     }
 
     // Does not allocate, because a garbage file can have a line every two bytes. "number" returns the key id, or the field count if that count is wrong.
@@ -99,11 +99,11 @@ internal static class KeyFile
         if (!text[fields[1]].SequenceEqual("active"u8) && !text[fields[1]].SequenceEqual("accepted"u8)) return LineError.State;
         var status = Base64.DecodeFromUtf8(text[fields[2]], secret, out var consumed, out var written);
         if (status != System.Buffers.OperationStatus.Done || consumed != text[fields[2]].Length || written != SecretBytes) return LineError.Secret;
-        return IsWeak(secret) ? LineError.Weak : LineError.None;
+        return IsWeakSecret(secret) ? LineError.Weak : LineError.None;
     }
 
     // Requires a line that ParseLine has accepted.
-    private static bool IsActive(ReadOnlySpan<byte> text)
+    private static bool IsActiveKeyLine(ReadOnlySpan<byte> text)
     {
         Span<Range> fields = stackalloc Range[4];
         SplitFields(text, fields);
@@ -124,7 +124,7 @@ internal static class KeyFile
     private static string FormatLineError(LineError wrong, int number) => wrong switch
     {
         LineError.FieldCount => $"the line has {Plural.Format(number, "field")}, {LineSyntaxText}. Use exactly three fields.",
-        LineError.Id => $"the first field is not a key id from 1 to {IdMax}. Start the line with the key id.",
+        LineError.Id => $"the first field is not a key id from 1 to {KeyIdMax}. Start the line with the key id.",
         LineError.State => $"the second field of key {number} is invalid. Use active or accepted.",
         LineError.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
         LineError.Weak => $"the secret of key {number} is not random. Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
@@ -147,7 +147,7 @@ internal static class KeyFile
     }
 
     /// <summary>Detects secrets that are clearly not random: a repeated byte, an arithmetic sequence, or only printable text.</summary>
-    private static bool IsWeak(ReadOnlySpan<byte> secret)
+    private static bool IsWeakSecret(ReadOnlySpan<byte> secret)
     {
         var step = (byte)(secret[1] - secret[0]);
         var hasConstantStep = true;

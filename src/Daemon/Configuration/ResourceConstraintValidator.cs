@@ -7,13 +7,13 @@ namespace Membership.Daemon.Configuration;
 /// <remarks>Resources that are linked by <c>with</c>, directly or indirectly, form a colocation group and run on the same node.</remarks>
 internal sealed class ResourceConstraintValidator
 {
-    private readonly IReadOnlyList<(ResourceSpec Spec, MapBinder Map)> _resources;
+    private readonly IReadOnlyList<(ResourceSpec Spec, YamlMapBinder Map)> _resources;
     private readonly IReadOnlyList<NodeConfiguration> _nodes;
     private readonly ConfigurationErrorList _errors;
     private readonly Dictionary<string, int> _indexes = new(StringComparer.Ordinal);
 
     /// <param name="resources">The resources to check. Invalid references have already been reported and removed.</param>
-    public ResourceConstraintValidator(IReadOnlyList<(ResourceSpec Spec, MapBinder Map)> resources, IReadOnlyList<NodeConfiguration> nodes, ConfigurationErrorList errors)
+    public ResourceConstraintValidator(IReadOnlyList<(ResourceSpec Spec, YamlMapBinder Map)> resources, IReadOnlyList<NodeConfiguration> nodes, ConfigurationErrorList errors)
     {
         _resources = resources;
         _nodes = nodes;
@@ -110,14 +110,14 @@ internal sealed class ResourceConstraintValidator
             }
         }
 
-        void Add(MapBinder map, string name, string why)
+        void Add(YamlMapBinder map, string name, string why)
         {
             var (at, path) = FindSourceLocation(map, "apart_from", name);
             _errors.Add(at, path, $"is {name}, {why}");
         }
     }
 
-    private static (YamlNode At, string Path) FindSourceLocation(MapBinder map, string key, string name)
+    private static (YamlNode At, string Path) FindSourceLocation(YamlMapBinder map, string key, string name)
     {
         if (map.Find(key) is not YamlList { Items: var items }) return (map.LocationOf(key), map.PathOf(key));
         var i = 0;

@@ -46,7 +46,7 @@ internal sealed partial class YamlReader
         if (!HasOnlyAllowedCharacters(text, errors)) return null;
         if (text.AsSpan().TrimStart(" \t\r\n").StartsWith("{")) text = text.Replace('\t', ' ');   // JSON may be indented with tabs; column numbers do not change
         else if (!HasNoTabIndentation(text, errors)) return null;
-        else text = CommentIndentation().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));   // valid YAML that the parser cannot handle
+        else text = CommentIndentationPattern().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));   // valid YAML that the parser cannot handle
         var reader = new YamlReader(text, errors);
         try
         {
@@ -56,7 +56,7 @@ internal sealed partial class YamlReader
         {
             var cause = syntaxError.InnerException is YamlException inner ? inner : syntaxError;
             errors.Add(new ConfigurationError(errors.File, (int)cause.Start.Line, (int)cause.Start.Column, "",
-                $"invalid YAML: {Printable.Escape(LocationPrefix().Replace(cause.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
+                $"invalid YAML: {Printable.Escape(LocationPrefixPattern().Replace(cause.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
             return null;
         }
         catch (Exception parserError) when (parserError is InvalidOperationException or ArgumentException)   // YamlDotNet throws these for some unclosed brackets and tags
@@ -70,7 +70,7 @@ internal sealed partial class YamlReader
     private static bool TryDecode(ReadOnlySpan<byte> bytes, ConfigurationErrorList errors, out string text)
     {
         if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];
-        var invalid = System.Text.Unicode.Utf8.IsValid(bytes) ? -1 : FirstInvalid(bytes);
+        var invalid = System.Text.Unicode.Utf8.IsValid(bytes) ? -1 : FindFirstInvalidUtf8Byte(bytes);
         if (invalid < 0)
         {
             text = Encoding.UTF8.GetString(bytes);
@@ -83,7 +83,7 @@ internal sealed partial class YamlReader
         return false;
     }
 
-    private static int FirstInvalid(ReadOnlySpan<byte> bytes)
+    private static int FindFirstInvalidUtf8Byte(ReadOnlySpan<byte> bytes)
     {
         var position = 0;
         while (Rune.DecodeFromUtf8(bytes[position..], out _, out var length) == System.Buffers.OperationStatus.Done) position += length;
@@ -105,12 +105,12 @@ internal sealed partial class YamlReader
 
     private static bool HasNoTabIndentation(string text, ConfigurationErrorList errors)
     {
-        foreach (Match tab in TabIndentation().Matches(text))
+        foreach (Match tab in TabIndentationPattern().Matches(text))
         {
             var (line, column) = GetLineAndColumn(text, tab.Index + tab.Length - 1);
             errors.Add(new ConfigurationError(errors.File, line, column, "", "YAML does not allow tabs for indentation. Indent with spaces."));
         }
-        return errors.IsEmpty;
+        return errors.HasNoErrors;
     }
 
     private static (int Line, int Column) GetLineAndColumn(string text, int index)
@@ -192,11 +192,11 @@ internal sealed partial class YamlReader
     }
 
     [GeneratedRegex(@"^ *\t(?=[ \t]*[^\s#])", RegexOptions.Multiline)]
-    private static partial Regex TabIndentation();
+    private static partial Regex TabIndentationPattern();
 
     [GeneratedRegex(@"^ *\t[ \t]*(?=#|\r?$)", RegexOptions.Multiline)]
-    private static partial Regex CommentIndentation();
+    private static partial Regex CommentIndentationPattern();
 
     [GeneratedRegex(@"^\(Line: .*?\) - \(Line: .*?\): |^\(Line: .*?\): |\.$")]
-    private static partial Regex LocationPrefix();
+    private static partial Regex LocationPrefixPattern();
 }

@@ -22,36 +22,36 @@ namespace Membership.Daemon.Fencing;
 /// <param name="history">The record of past fencing operations.</param>
 /// <param name="time">The clock that measures the response time of fence devices.</param>
 internal sealed class FencingApi(
-    NodeId self, ResourceOperations operations, CurrentConfiguration configuration, ResourceHistory states, QuorumHistory quorumStates, FencingStateMapper machines, FenceDeviceTester deviceTester, FencingHistory history, TimeProvider time) : Proto.FencingService.FencingServiceBase
+    NodeId self, ResourceOperationSubmitter operations, CurrentConfiguration configuration, ResourceHistory states, QuorumHistory quorumStates, FencingStateMapper machines, FenceDeviceTester deviceTester, FencingHistory history, TimeProvider time) : Proto.FencingService.FencingServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
 
     /// <summary>The maximum number of concurrent device tests. Some fence devices accept only one session at a time.</summary>
-    public const int TestsMax = 16;
+    public const int ConcurrentDeviceTestsMax = 16;
 
-    private readonly StreamLimiter _watches = new(WatchesMax, "the fencing state is being watched by");
-    private readonly StreamLimiter _tests = new(TestsMax, "fence devices are being tested by");
+    private readonly StreamLimiter _watchLimiter = new(WatchesMax, "the fencing state is being watched by");
+    private readonly StreamLimiter _deviceTestLimiter = new(ConcurrentDeviceTestsMax, "fence devices are being tested by");
 
     public override Task<Proto.GetMachinesResponse> GetMachines(Proto.GetMachinesRequest request, ServerCallContext context) =>
         Task.FromResult(new Proto.GetMachinesResponse { Table = machines.ToProto(operations.Current) });
 
     public override async Task WatchMachines(Proto.WatchMachinesRequest request, IServerStreamWriter<Proto.WatchMachinesResponse> responseStream, ServerCallContext context)
     {
-        using var open = _watches.Enter();
+        using var open = _watchLimiter.AdmitStream();
         while (true)
         {
             var known = operations.Current;
             await responseStream.WriteAsync(new Proto.WatchMachinesResponse { Table = machines.ToProto(known) }, context.CancellationToken);
-            await states.WaitAsync(known.Revision, context.CancellationToken);
+            await states.WaitForNewerRevisionAsync(known.Revision, context.CancellationToken);
         }
     }
 
     public override async Task<Proto.TestMachineResponse> TestMachine(Proto.TestMachineRequest request, ServerCallContext context)
     {
         var machine = FindNode(request.Node);
-        if (machine.Fence.Count == 0) throw CreateNoDeviceError(machine);
-        using var open = _tests.Enter();
+        if (machine.FencingLevels.Count == 0) throw CreateNoDeviceError(machine);
+        using var open = _deviceTestLimiter.AdmitStream();
         var startedAt = time.GetTimestamp();
         var report = await deviceTester.RunAsync(machine, context.CancellationToken);
         return new Proto.TestMachineResponse
@@ -71,13 +71,13 @@ internal sealed class FencingApi(
         if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Fencing })
             throw RichError.Of(StatusCode.FailedPrecondition, "OLDER_RULES", "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.").ToException();
         if (operations.Current.State is { IsPrimary: true } state && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
-            throw machine.Fence.Count == 0 ? CreateNoDeviceError(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();
+            throw machine.FencingLevels.Count == 0 ? CreateNoDeviceError(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();
         var after = await operations.SubmitAsync(new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
         return new Proto.SwitchMachineResponse { Table = machines.ToProto(after) };
     }
 
     public override Task<Proto.GetFencingHistoryResponse> GetFencingHistory(Proto.GetFencingHistoryRequest request, ServerCallContext context) =>
-        Task.FromResult(new Proto.GetFencingHistoryResponse { Events = { history.Events.Reverse().Select(static record => record.ToProto()) } });
+        Task.FromResult(new Proto.GetFencingHistoryResponse { Events = { history.Records.Reverse().Select(static record => record.ToProto()) } });
 
     private NodeConfiguration FindNode(uint nodeId) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, nodeId))!;   // not null: FindNode throws for an unknown node
 

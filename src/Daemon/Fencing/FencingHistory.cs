@@ -16,30 +16,30 @@ namespace Membership.Daemon.Fencing;
 internal sealed class FencingHistory(string directory, Func<NodeId, string> nameOf, Func<string, string> withNames, Action onDiskError, TimeProvider time)
 {
     /// <summary>The name of the history file in the state directory.</summary>
-    public const string Name = "fencing-history";
+    public const string FileName = "fencing-history";
 
     /// <summary>The maximum number of records. The oldest are dropped first.</summary>
-    public const int EventsMax = 256;
+    public const int RecordsMax = 256;
 
     /// <summary>The maximum file size in bytes. A larger file was not written by this class and is ignored.</summary>
-    private const int BytesMax = 4 * 1024 * 1024;
+    private const int FileBytesMax = 4 * 1024 * 1024;
 
     /// <summary>How long the replicated state retains a fencing operation.</summary>
-    private static readonly TimeSpan StateRetention = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ReplicatedStateRetention = TimeSpan.FromHours(1);
 
-    private List<FencingRecord> _events = [];   // copy-on-write: a published list is never modified
+    private List<FencingRecord> _records = [];   // copy-on-write: a published list is never modified
 
     /// <summary>The recorded fencing operations, oldest first.</summary>
-    public IReadOnlyList<FencingRecord> Events => Volatile.Read(ref _events);
+    public IReadOnlyList<FencingRecord> Records => Volatile.Read(ref _records);
 
-    private string Path => System.IO.Path.Combine(directory, Name);
+    private string Path => System.IO.Path.Combine(directory, FileName);
 
     /// <summary>Loads the records that an earlier daemon run wrote. Invalid lines are skipped.</summary>
     public void Load()
     {
         try
         {
-            if (new FileInfo(Path) is { Exists: true, Length: <= BytesMax }) Volatile.Write(ref _events, [.. File.ReadLines(Path).Select(Parse).OfType<FencingRecord>().TakeLast(EventsMax)]);
+            if (new FileInfo(Path) is { Exists: true, Length: <= FileBytesMax }) Volatile.Write(ref _records, [.. File.ReadLines(Path).Select(Parse).OfType<FencingRecord>().TakeLast(RecordsMax)]);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -54,20 +54,20 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
     public void Update(FailoverState state)
     {
         if (!state.IsPrimary) return;
-        var events = Events.ToList();
+        var events = Records.ToList();
         foreach (var machine in state.Machines)
         {
-            foreach (var position in machine.Shots.Where(position => !events.Exists(record => record.IsAt(position)))) events.Add(CreateRecord(machine, position, "", "", DescribeOutcome(machine, position)));
-            if (machine.Shooter is { } executor && !events.Exists(record => record.IsAt(machine.ShotAt))) events.Add(CreateRecord(machine, machine.ShotAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
+            foreach (var position in machine.Shots.Where(position => !events.Exists(record => record.IsAtLogPosition(position)))) events.Add(CreateRecord(machine, position, "", "", DescribeOutcome(machine, position)));
+            if (machine.Shooter is { } executor && !events.Exists(record => record.IsAtLogPosition(machine.ShotAt))) events.Add(CreateRecord(machine, machine.ShotAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
         }
 
         for (var index = 0; index < events.Count; index++)
         {
-            if (events[index] is { Outcome: "" } pending && !state.Machines.Any(machine => machine.Shooter is not null && pending.IsAt(machine.ShotAt))) events[index] = pending with { Outcome = DescribeOutcome(state, pending) };
+            if (events[index] is { Outcome: "" } pending && !state.Machines.Any(machine => machine.Shooter is not null && pending.IsAtLogPosition(machine.ShotAt))) events[index] = pending with { Outcome = DescribeOutcome(state, pending) };
         }
 
-        if (events.Count == Events.Count && events.SequenceEqual(Events)) return;
-        Volatile.Write(ref _events, [.. events.TakeLast(EventsMax)]);
+        if (events.Count == Records.Count && events.SequenceEqual(Records)) return;
+        Volatile.Write(ref _records, [.. events.TakeLast(RecordsMax)]);
         Save();
     }
 
@@ -81,10 +81,10 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
     {
         foreach (var machine in state.Machines)
         {
-            if (machine.Shots.Where(pending.IsAt).Cast<LogPosition?>().FirstOrDefault() is { } position) return DescribeOutcome(machine, position);
+            if (machine.Shots.Where(pending.IsAtLogPosition).Cast<LogPosition?>().FirstOrDefault() is { } position) return DescribeOutcome(machine, position);
         }
 
-        return time.GetUtcNow() - pending.At < StateRetention ? "cancelled: the node rejoined first, or fencing was no longer required" : "this node did not receive the result"; 
+        return time.GetUtcNow() - pending.At < ReplicatedStateRetention ? "cancelled: the node rejoined first, or fencing was no longer required" : "this node did not receive the result"; 
     }
 
     /// <summary>Describes why a node had to be fenced, based on the state at the time of the decision.</summary>
@@ -92,9 +92,9 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
     {
         if (machine.IsWantedOff) return "requested by an operator";
         var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping).Select(static resource => resource.Spec.Name).ToList();
-        if (stuck.Count > 0) return $"{Names.Join(stuck)} failed to stop on the node";
+        if (stuck.Count > 0) return $"{NameListFormatter.Join(stuck)} failed to stop on the node";
         var waiting = state.Resources.Where(resource => resource.LostWith == machine.Node && resource.Spec.Exclusive).Select(static resource => resource.Spec.Name).ToList();
-        return waiting.Count > 0 ? $"the node was missing, and {Names.Join(waiting)} could not start elsewhere until it was fenced" : "the node was missing and may have held something that another node was waiting for";
+        return waiting.Count > 0 ? $"the node was missing, and {NameListFormatter.Join(waiting)} could not start elsewhere until it was fenced" : "the node was missing and may have held something that another node was waiting for";
     }
 
     private static FencingRecord? Parse(string line)
@@ -116,7 +116,7 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
             File.Delete($"{Path}.new");
             using (var file = new StreamWriter(new FileStream($"{Path}.new", new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite })))
             {
-                foreach (var record in _events) file.WriteLine(JsonSerializer.Serialize(record, FencingRecordJson.Default.FencingRecord));
+                foreach (var record in _records) file.WriteLine(JsonSerializer.Serialize(record, FencingRecordJson.Default.FencingRecord));
             }
 
             File.Move($"{Path}.new", Path, overwrite: true);

@@ -9,17 +9,17 @@ namespace Membership.Daemon.Fencing;
 /// <param name="node">The local node.</param>
 /// <param name="feed">Provides the resource and fencing state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
-internal sealed class FencingModule(DaemonContext node, ResourceFeed feed, ResourceOperations operations) : IDaemonModule
+internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter feed, ResourceOperationSubmitter operations) : IDaemonModule
 {
-    private readonly FencingHistory _history = new(node.StateDirectory, node.Current.GetDisplayName, node.QuorumFormatter.WithNames, node.Counters.RecordDiskError, TimeProvider.System);
+    private readonly FencingHistory _history = new(node.StateDirectory, node.CurrentConfiguration.GetDisplayName, node.QuorumFormatter.ReplaceNodeIdsWithNames, node.Counters.RecordDiskError, TimeProvider.System);
 
     public void MapServices(IEndpointRouteBuilder services)
     {
         _history.Load();
-        var machines = new FencingStateMapper(node.Current, node.QuorumFormatter, node.QuorumHistory, feed.Fencing.GetTimeSinceResponse);
-        services.MapGrpcService(new FencingApi(node.Id, operations, node.Current, feed.States, node.QuorumHistory, machines, new FenceDeviceTester(node.Host, feed.Fencing), _history, TimeProvider.System));
+        var machines = new FencingStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, feed.FencingClient.GetTimeSinceResponse);
+        services.MapGrpcService(new FencingApi(node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, node.QuorumHistory, machines, new FenceDeviceTester(node.Host, feed.FencingClient), _history, TimeProvider.System));
     }
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
-        [_history.RunAsync(feed.States, cancellationToken), new LockWaitMonitor(node.Host, node.Id, node.Current, TimeProvider.System).RunAsync(cancellationToken)];
+        [_history.RunAsync(feed.StateHistory, cancellationToken), new LockWaitMonitor(node.Host, node.LocalNodeId, node.CurrentConfiguration, TimeProvider.System).RunAsync(cancellationToken)];
 }

@@ -14,7 +14,7 @@ namespace Membership.Daemon.Fencing;
 /// <param name="Place">The step within the era.</param>
 internal sealed record FencingRecord(DateTimeOffset At, string Machine, string By, string Why, string Outcome, ulong Era, ulong Place)
 {
-    public bool IsAt(LogPosition place) => place.Era == Era && place.Step == Place;
+    public bool IsAtLogPosition(LogPosition place) => place.Era == Era && place.Step == Place;
 
     public Proto.SwitchedOff ToProto() => new() { UnixMs = At.ToUnixTimeMilliseconds(), Machine = Machine, By = By, Why = Why, Outcome = Outcome, Era = Era, Place = Place };
 }

@@ -13,7 +13,7 @@ namespace Membership.Daemon.Fencing;
 /// <param name="names">Replaces node ids in a message with node names.</param>
 /// <param name="quorumStates">Provides the quorum state, which lists the current members.</param>
 /// <param name="timeSinceResponse">Returns the time since a node's fence devices last responded to this node, or null if they never have.</param>
-internal sealed class FencingStateMapper(CurrentConfiguration configuration, ProtoQuorum names, QuorumHistory quorumStates, Func<string, TimeSpan?> timeSinceResponse)
+internal sealed class FencingStateMapper(CurrentConfiguration configuration, QuorumProtoMapper names, QuorumHistory quorumStates, Func<string, TimeSpan?> timeSinceResponse)
 {
     // The fence agent parameters for a device's address and for the outlet of a node. The current parameter name comes before its older aliases.
     private static readonly string[] AddressParameters = ["ip", "ipaddr", "devicename"];
@@ -36,16 +36,16 @@ internal sealed class FencingStateMapper(CurrentConfiguration configuration, Pro
             Node = node.Id.Value,
             Name = node.Name,
             State = state,
-            Text = names.WithNames(Describe(state, machine, node.Name)),
-            Devices = { node.Fence.SelectMany(static (level, index) => level.Select(device => ToProto(device, index + 1))) },
-            Reach = { machine.Means.Select(means => new Proto.PowerReach { Node = means.Key.Value, MaySwitchOff = means.Value.MayShoot, Answers = means.Value.Answers, Asked = means.Value.WasAsked, Reason = names.WithNames(means.Value.Reason) }) },
+            Text = names.ReplaceNodeIdsWithNames(Describe(state, machine, node.Name)),
+            Devices = { node.FencingLevels.SelectMany(static (level, index) => level.Select(device => ToProto(device, index + 1))) },
+            Reach = { machine.Means.Select(means => new Proto.PowerReach { Node = means.Key.Value, MaySwitchOff = means.Value.MayShoot, Answers = means.Value.Answers, Asked = means.Value.WasAsked, Reason = names.ReplaceNodeIdsWithNames(means.Value.Reason) }) },
             WatchdogMs = (uint)machine.Watchdog.TotalMilliseconds,
             SwitchedOffBy = machine.Shooter?.Value ?? 0u,
             TimesOff = (uint)machine.Shots.Count,
             WantedOff = machine.IsWantedOff,
             NeedsOperator = machine.NeedsOperator,
             AnsweredMsAgo = timeSinceResponse(node.Name) is { } since ? (long)since.TotalMilliseconds : -1,
-            Outcome = names.WithNames(machine.Outcome),
+            Outcome = names.ReplaceNodeIdsWithNames(machine.Outcome),
         };
     }
 

@@ -24,8 +24,8 @@ internal sealed class LockWaitMonitor(RingHost host, NodeId self, CurrentConfigu
             var waits = new LongLockWaitDetector(self);
             for (var lastReported = false; ; await Task.Delay(ScanInterval, time, cancellationToken))
             {
-                if (!lastReported && !configuration.Value.Fencing.ForLocks) continue;
-                var hasLongWait = configuration.Value.Fencing.ForLocks && await ScanAsync(waits, cancellationToken);
+                if (!lastReported && !configuration.Value.Fencing.FencesForBlockedLocks) continue;
+                var hasLongWait = configuration.Value.Fencing.FencesForBlockedLocks && await ScanAsync(waits, cancellationToken);
                 if (hasLongWait == lastReported) continue;
                 lastReported = hasLongWait;
                 await host.InvokeAsync(loop => loop.Node.OnLocksWait(loop.Now, hasLongWait, loop), cancellationToken);
@@ -53,7 +53,7 @@ internal sealed class LockWaitMonitor(RingHost host, NodeId self, CurrentConfigu
     private static (string? Last, bool IsLong) ScanPage(RingQueryContext ring, LongLockWaitDetector waits, string after)
     {
         var locks = ring.Node.Locks;
-        if (!locks.IsLive || locks.EarlierLeasesExpired)
+        if (!locks.HasCurrentTableInPrimaryView || locks.EarlierLeasesExpired)
         {
             waits.Reset();
             return (null, false);
@@ -62,7 +62,7 @@ internal sealed class LockWaitMonitor(RingHost host, NodeId self, CurrentConfigu
         var scannedCount = 0;
         foreach (var state in locks.LocksAfter(after).Take(LocksPerPage))
         {
-            waits.Observe(state, ring.Now);
+            waits.AddLockToScan(state, ring.Now);
             (scannedCount, after) = (scannedCount + 1, state.Name);
         }
 

@@ -11,7 +11,7 @@ internal sealed class LongLockWaitDetector(NodeId self)
     public static readonly TimeSpan Threshold = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum number of tracked requests. One long wait is enough to trigger fencing, and most requests wait for the same node.</summary>
-    private const int TrackedMax = 1024;
+    private const int TrackedRequestsMax = 1024;
 
     private Dictionary<(uint Session, ulong Request), Instant> _previousScan = [];   // when each wait was first seen, as of the previous scan
     private Dictionary<(uint Session, ulong Request), Instant> _currentScan = [];    // the same map for the scan in progress
@@ -19,10 +19,10 @@ internal sealed class LongLockWaitDetector(NodeId self)
     /// <summary>Adds one lock to the current scan.</summary>
     /// <param name="state">The lock's holders and waiters.</param>
     /// <param name="now">The current time.</param>
-    public void Observe(LockState state, Instant now)
+    public void AddLockToScan(LockState state, Instant now)
     {
         if (state.Entries.Any(static line => line is { Held: not null, IsLost: false })) return;   // the holder is a member and will release the lock
-        foreach (var line in state.Entries.Where(line => line.Held is null && line.Session.Node == self).Take(TrackedMax - _currentScan.Count))
+        foreach (var line in state.Entries.Where(line => line.Held is null && line.Session.Node == self).Take(TrackedRequestsMax - _currentScan.Count))
             _currentScan[(line.Session.Number, line.Request)] = _previousScan.GetValueOrDefault((line.Session.Number, line.Request), now);
     }
 

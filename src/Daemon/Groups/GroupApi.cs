@@ -15,7 +15,7 @@ namespace Membership.Daemon.Groups;
 /// <summary>Implements GroupService (proto/membership/v1/group.proto): sessions for members of closed process groups, and listing and watching for non-members.</summary>
 /// <remarks>Streams end with UNAVAILABLE when the daemon stops. A session ends on its own, after it has written its last receipt.</remarks>
 [BindServiceMethod(typeof(GroupApiBinding), nameof(GroupApiBinding.BindService))]
-internal sealed class GroupApi(GroupServices services, CancellationToken leaving) : Proto.GroupService.GroupServiceBase, IDaemonModule
+internal sealed class GroupApi(GroupClientDependencies services, CancellationToken leaving) : Proto.GroupService.GroupServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of concurrent group sessions.</summary>
     public const int SessionsMax = 1024;
@@ -26,13 +26,13 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     /// <summary>The time that a slow client gets to read the reason for its disconnection before its stream is aborted.</summary>
     private static readonly TimeSpan DisconnectGracePeriod = TimeSpan.FromSeconds(5);
 
-    private readonly StreamLimiter _sessions = new(SessionsMax, "groups are used by");
-    private readonly StreamLimiter _watches = new(WatchesMax, "groups are watched by");
+    private readonly StreamLimiter _sessionLimiter = new(SessionsMax, "groups are used by");
+    private readonly StreamLimiter _watchLimiter = new(WatchesMax, "groups are watched by");
     private readonly GroupClientRegistry _clientRegistry = new();
     private readonly RetainedGroups _retainedGroups = new(services.Router, services.Time);
 
     /// <summary>The number of open group sessions.</summary>
-    public int SessionCount => _sessions.Count;
+    public int SessionCount => _sessionLimiter.OpenCount;
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
@@ -43,28 +43,28 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     int IDaemonModule.OpenCallCount => SessionCount;
 
     /// <summary>The number of open group watches.</summary>
-    public int WatchCount => _watches.Count;
+    public int WatchCount => _watchLimiter.OpenCount;
 
     /// <summary>True while events of at least one group are still recorded for a disconnected client.</summary>
     public bool HasRetainedGroups => _retainedGroups.Any;
 
     /// <summary>Statistics about group sessions and watches, for telemetry.</summary>
-    public ClientStreamStats Clients => new(SessionCount + WatchCount, _clientRegistry.UnreadBytes, _sessions.ClosedCount + _watches.ClosedCount, _sessions.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, services.SlowClients.SinceLastDisconnect);
+    public ClientStreamStats ClientStats => new(SessionCount + WatchCount, _clientRegistry.UnreadBytes, _sessionLimiter.ClosedCount + _watchLimiter.ClosedCount, _sessionLimiter.DisconnectedAsSlowCount + _watchLimiter.DisconnectedAsSlowCount, services.SlowClients.TimeSinceLastDisconnect);
 
     /// <summary>Rejects new sessions and completes when all open sessions have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
-    public Task DrainSessionsAsync() => _sessions.CloseAsync(ApiErrors.LeavingMessage);
+    public Task DrainSessionsAsync() => _sessionLimiter.CloseAndDrainAsync(ApiErrors.LeavingMessage);
 
     /// <summary>Disconnects clients that stop reading, and stops recording groups for clients that do not reconnect in time. Runs until cancelled.</summary>
     public Task MonitorClientsAsync(CancellationToken cancellationToken) => Task.WhenAll(_clientRegistry.MonitorStallsAsync(services.Time, cancellationToken), ExpireRetainedGroupsAsync(cancellationToken));
 
-    /// <summary>Handles the Session RPC. Requests and responses stay serialized to avoid allocations (see <see cref="SessionRequest"/> and <see cref="GroupEncoder"/>).</summary>
-    public async Task Session(IAsyncStreamReader<SessionRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
+    /// <summary>Handles the Session RPC. Requests and responses stay serialized to avoid allocations (see <see cref="GroupSessionRequest"/> and <see cref="GroupResponseEncoder"/>).</summary>
+    public async Task Session(IAsyncStreamReader<GroupSessionRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
-        using var open = _sessions.Enter();
+        using var open = _sessionLimiter.AdmitStream();
         using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using var session = new GroupSession(services, _clientRegistry.NextSessionId(), context.GetUnixPeer());
         using var registration = _clientRegistry.Add(session);
-        using var backpressureRegistration = services.Log.Backpressure.Add(session.Cursor);
+        using var backpressureRegistration = services.Log.Backpressure.TrackReader(session.Cursor);
         var writing = session.WriteAllAsync(responseStream, callCancellation.Token);
         var reading = session.ReadAllAsync(requestStream, callCancellation.Token, leaving);
         IReadOnlyList<string> groups = [];
@@ -74,13 +74,13 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         }
         finally
         {
-            groups = await LeaveAllAsync(session);
+            groups = await LeaveAllGroupsAsync(session);
         }
         var disconnectReason = session.DisconnectReason;   // A later disconnect is irrelevant: the session has left its groups.
         if (disconnectReason is not null)
         {
             var nextStep = $"The client must open a new session and rejoin. For {RetainedGroups.RetentionPeriod.TotalSeconds} s it can read the missed events by watching its groups from the resume position that it was sent";
-            services.SlowClients.RecordDisconnect(open, Caller.From(context).Identity, $"its session {Printable.Quote(session.Name)} ({SlowClientLog.FormatGroupList(groups)})", disconnectReason, nextStep);
+            services.SlowClients.RecordDisconnect(open, ApiCaller.From(context).Identity, $"its session {Printable.Quote(session.ClientName)} ({SlowClientLog.FormatGroupList(groups)})", disconnectReason, nextStep);
             await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
         }
         var isWriteAborted = !writing.IsCompleted;
@@ -89,14 +89,14 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
         if (isWriteAborted || disconnectReason is not null) await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (disconnectReason is not null) Task.WhenAll(writing, reading).LogOnFailure("a group session that was disconnected");
         if (disconnectReason is null) await Task.WhenAll(writing, reading);
-        else if (isWriteAborted) throw RichError.Of(StatusCode.ResourceExhausted, "SESSION_CUT", $"{disconnectReason} {GroupResumption.SessionRecoveryTextWithoutPosition}").ToException();
+        else if (isWriteAborted) throw RichError.Of(StatusCode.ResourceExhausted, "SESSION_CUT", $"{disconnectReason} {GroupResumeMessages.SessionRecoveryTextWithoutPosition}").ToException();
     }
 
     /// <inheritdoc/>
     public override async Task<Proto.ListGroupsResponse> ListGroups(Proto.ListGroupsRequest request, ServerCallContext context)
     {
         var page = new GroupListPage(request);
-        return await services.Host.QueryAsync(ring => page.Build(ring.Node.Groups.Groups, ring.Node.Groups.MembersOf), context.CancellationToken).WithStoppedAsRpcError();
+        return await services.Host.QueryAsync(ring => page.Build(ring.Node.Groups.GroupNames, ring.Node.Groups.MembersOf), context.CancellationToken).WithStoppedAsRpcError();
     }
 
     /// <inheritdoc/>
@@ -113,12 +113,12 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     /// <summary>Handles the WatchGroup RPC with pre-serialized responses.</summary>
     public async Task WatchGroup(Proto.WatchGroupRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
-        if (GroupName.Check(request.Group) is { } error) throw ApiErrors.Invalid(GroupRejection.BadName, error);
-        using var open = _watches.Enter();
+        if (GroupName.Validate(request.Group) is { } error) throw ApiErrors.InvalidArgument(GroupRejection.InvalidNameCode, error);
+        using var open = _watchLimiter.AdmitStream();
         using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var watch = new GroupWatch(services, request);
         using var registration = _clientRegistry.Add(watch);
-        using var backpressureRegistration = services.Log.Backpressure.Add(watch.Cursor);
+        using var backpressureRegistration = services.Log.Backpressure.TrackReader(watch.Cursor);
         await watch.RegisterAsync();
         var writing = watch.WriteAllAsync(responseStream, callCancellation.Token);
         try
@@ -138,7 +138,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
             await writing;
             return;
         }
-        services.SlowClients.RecordDisconnect(open, Caller.From(context).Identity, $"its watch of group {Printable.Escape(request.Group)}", disconnectReason, $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
+        services.SlowClients.RecordDisconnect(open, ApiCaller.From(context).Identity, $"its watch of group {Printable.Escape(request.Group)}", disconnectReason, $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
         await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
         var isWriteAborted = !writing.IsCompleted;
         await callCancellation.CancelAsync();
@@ -148,7 +148,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
     }
 
     // Removes the session from all groups. Returns the groups that it had joined or had asked to join.
-    private async Task<IReadOnlyList<string>> LeaveAllAsync(GroupSession session)
+    private async Task<IReadOnlyList<string>> LeaveAllGroupsAsync(GroupSession session)
     {
         IReadOnlyList<string> groups = [];
         await RunOnRingThreadAsync(loop =>
@@ -156,7 +156,7 @@ internal sealed class GroupApi(GroupServices services, CancellationToken leaving
             groups = services.Router.GetGroups(session.Id);
             if (session.DisconnectReason is not null)
             {
-                foreach (var group in groups.TakeLast(RetainedGroups.Max)) _retainedGroups.Retain(loop, group);
+                foreach (var group in groups.TakeLast(RetainedGroups.RetainedGroupsMax)) _retainedGroups.Retain(loop, group);
             }
             services.Router.EndSession(session.Id);
             loop.Node.EndSession(loop.Now, session.Id, loop);
@@ -199,16 +199,16 @@ internal static class GroupApiBinding
 {
     /// <summary>Registers the service methods. gRPC finds this method by name through <see cref="BindServiceMethodAttribute"/>.</summary>
     public static void BindService(ServiceBinderBase binder, GroupApi? service) =>
-        Proto.GroupService.BindService(new StreamReplacer(binder, service), service);
+        Proto.GroupService.BindService(new SerializedStreamBinder(binder, service), service);
 
-    private sealed class StreamReplacer(ServiceBinderBase inner, GroupApi? service) : ForwardingBinder(inner)
+    private sealed class SerializedStreamBinder(ServiceBinderBase inner, GroupApi? service) : ForwardingBinder(inner)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.GroupRequest, Proto.GroupResponse> session)
                 Inner.AddMethod(
-                    new Method<SessionRequest, EncodedResponse>(session.Type, session.ServiceName, session.Name, SessionRequest.Marshaller, EncodedResponse.Marshaller),
-                    service is null ? null : new DuplexStreamingServerMethod<SessionRequest, EncodedResponse>(service.Session));
+                    new Method<GroupSessionRequest, EncodedResponse>(session.Type, session.ServiceName, session.Name, GroupSessionRequest.Marshaller, EncodedResponse.Marshaller),
+                    service is null ? null : new DuplexStreamingServerMethod<GroupSessionRequest, EncodedResponse>(service.Session));
             else base.AddMethod(method, handler);
         }
 

@@ -10,13 +10,13 @@ internal sealed class GroupClientRegistry
     private static readonly TimeSpan StallCheckInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<IStallMonitoredStream, bool> _streams = new();
-    private uint _lastId;
+    private uint _lastSessionId;
 
     /// <summary>The total number of event bytes that have not been sent to clients yet.</summary>
     public long UnreadBytes => _streams.Sum(static pair => pair.Key.UnreadBytes);
 
     /// <summary>Returns a session id that is unique within this run of the daemon.</summary>
-    public uint NextSessionId() => Interlocked.Increment(ref _lastId);
+    public uint NextSessionId() => Interlocked.Increment(ref _lastSessionId);
 
     /// <summary>Monitors a session or watch for stalls until the returned registration is disposed.</summary>
     public IDisposable Add(IStallMonitoredStream stream)

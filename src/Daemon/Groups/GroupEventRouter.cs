@@ -10,23 +10,23 @@ namespace Membership.Daemon.Groups;
 /// <remarks>
 /// Each message costs one group lookup, regardless of the number of readers. Readers are marked once per batch, and only if one of their groups is in the batch. A group is recorded while it has a local reader or is retained for a disconnected client. The position at which recording began is tracked, so that a resumed watch never has an undetected gap.
 /// </remarks>
-internal sealed class GroupEventRouter(NodeId self, GroupLog log)
+internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
 {
-    private readonly Dictionary<string, Entry> _entries = [];
-    private readonly Dictionary<uint, List<Subscription>> _sessions = [];
-    private readonly List<Entry> _dirtyGroups = [];
-    private readonly List<GroupReader> _markedReaders = [];
-    private Entry? _lastUsed;
+    private readonly Dictionary<string, GroupRoutingEntry> _entries = [];
+    private readonly Dictionary<uint, List<GroupSubscription>> _sessions = [];
+    private readonly List<GroupRoutingEntry> _dirtyGroups = [];
+    private readonly List<GroupEventLogReader> _markedReaders = [];
+    private GroupRoutingEntry? _lastUsedEntry;
     private uint _lastGroupNumber;
 
     /// <summary>Returns true if the session is a member of the group or has a pending join.</summary>
-    public bool IsMemberOrJoining(uint session, string group) => _sessions.TryGetValue(session, out var list) && list.Exists(subscription => subscription.Name == group);
+    public bool IsMemberOrJoining(uint session, string group) => _sessions.TryGetValue(session, out var list) && list.Exists(subscription => subscription.GroupName == group);
 
     /// <summary>Registers a subscription before the session's join is submitted, because the join's events may arrive before the join call returns.</summary>
-    public Subscription RegisterPendingJoin(uint session, GroupReader reader, string group, uint handle, bool excludeOwnMessages)
+    public GroupSubscription RegisterPendingJoin(uint session, GroupEventLogReader reader, string group, uint handle, bool excludeOwnMessages)
     {
         var entry = GetOrAddEntry(group);
-        var subscription = new Subscription(reader, entry.Number, group, handle, excludeOwnMessages);
+        var subscription = new GroupSubscription(reader, entry.Number, group, handle, excludeOwnMessages);
         entry.PendingJoins.Add((session, subscription));
         if (!_sessions.TryGetValue(session, out var list)) _sessions[session] = list = [];
         list.Add(subscription);
@@ -34,19 +34,19 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
     }
 
     /// <summary>Activates a pending subscription if the join was accepted, and removes it otherwise.</summary>
-    public void CompleteJoin(uint session, Subscription subscription, JoinResult result)
+    public void CompleteJoin(uint session, GroupSubscription subscription, JoinResult result)
     {
-        if (result.Status == GroupStatus.Accepted)
+        if (result.Status == GroupRequestStatus.Accepted)
         {
             subscription.Slot = result.Slot;
-            subscription.Reader.Add(subscription);
+            subscription.Reader.AddSubscription(subscription);
             return;
         }
         RemoveSubscription(session, subscription);
     }
 
     /// <summary>Returns the groups that a session has joined or has asked to join.</summary>
-    public IReadOnlyList<string> GetGroups(uint session) => _sessions.TryGetValue(session, out var list) ? [.. list.Select(static subscription => subscription.Name)] : [];
+    public IReadOnlyList<string> GetGroups(uint session) => _sessions.TryGetValue(session, out var list) ? [.. list.Select(static subscription => subscription.GroupName)] : [];
 
     /// <summary>Removes all subscriptions of a session that has ended.</summary>
     public void EndSession(uint session)
@@ -56,34 +56,34 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
     }
 
     /// <summary>Starts a watch that receives a group's events from now on.</summary>
-    public Subscription Watch(GroupReader reader, string group)
+    public GroupSubscription Watch(GroupEventLogReader reader, string group)
     {
         var entry = GetOrAddEntry(group);
         StartRecording(entry);
-        return Watch(reader, entry, log.NextPosition - 1, GroupReader.NoOffset);
+        return Watch(reader, entry, log.NextPosition - 1, GroupEventLogReader.NoOffset);
     }
 
     /// <summary>Starts a watch that resumes after a log position, which must not exceed that of the last event. Returns null if later events of the group were not recorded or have been overwritten.</summary>
-    public Subscription? WatchAfter(GroupReader reader, string group, long position)
+    public GroupSubscription? WatchAfterPosition(GroupEventLogReader reader, string group, long position)
     {
-        if (RecordedAfter(group) is not { } recorded || position < recorded) return null;
+        if (GetRecordingStartPosition(group) is not { } recorded || position < recorded) return null;
         var entry = _entries[group];   // The entry exists, because the group is being recorded.
-        var offset = position >= entry.LastPosition ? log.EndOffset : log.OffsetAfter(position);
+        var offset = position >= entry.LastPosition ? log.EndOffset : log.FindOffsetAfterPosition(position);
         return offset is { } from ? Watch(reader, entry, position, from) : null;
     }
 
     /// <summary>Returns the position after which all events of the group were logged, or null if the group is not being recorded.</summary>
-    public long? RecordedAfter(string group) => _entries.TryGetValue(group, out var entry) && entry.IsRecorded ? entry.RecordedAfter : null;
+    public long? GetRecordingStartPosition(string group) => _entries.TryGetValue(group, out var entry) && entry.IsRecorded ? entry.RecordingStartPosition : null;
 
     /// <summary>Keeps recording a group even when it has no readers. Returns false if the group is not being recorded.</summary>
-    public bool Retain(string group)
+    public bool TryRetainRecording(string group)
     {
-        if (RecordedAfter(group) is null) return false;
+        if (GetRecordingStartPosition(group) is null) return false;
         return _entries[group].IsRetained = true;
     }
 
-    /// <summary>Ends the retention that <see cref="Retain"/> started for a group.</summary>
-    public void Release(string group)
+    /// <summary>Ends the retention that <see cref="TryRetainRecording"/> started for a group.</summary>
+    public void ReleaseRecording(string group)
     {
         var entry = _entries[group];   // The entry exists, because the group is retained.
         entry.IsRetained = false;
@@ -91,7 +91,7 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
     }
 
     /// <summary>Removes the subscription of a watch that has ended.</summary>
-    public void Unwatch(Subscription subscription) => RemoveFromEntry(subscription);
+    public void Unwatch(GroupSubscription subscription) => RemoveFromEntry(subscription);
 
     /// <summary>Logs a group membership change, and starts or ends the subscriptions of local sessions that joined or left.</summary>
     public void OnMembershipChanged(GroupChange change, long time)
@@ -108,18 +108,18 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
             if (member.Node == self) EndSubscription(entry, member.Session, position);
         }
         entry.LastPosition = position;
-        MarkDirty(entry, log.AppendChange(entry.Number, ProtoGroups.ToProtoMembership(change).ToByteArray(), time));
+        MarkDirty(entry, log.AppendMembershipChange(entry.Number, GroupProtoConverter.ToProtoMembership(change).ToByteArray(), time));
     }
 
     /// <summary>Logs a delivered group message if its group is being recorded.</summary>
     public void OnMessage(in GroupDelivery message, ReadOnlySpan<byte> payload, long time)
     {
-        var entry = _lastUsed;
+        var entry = _lastUsedEntry;
         if (entry is null || !ReferenceEquals(entry.CachedName, message.Group))
         {
             if (!_entries.TryGetValue(message.Group, out entry)) return;
             entry.CachedName = message.Group;
-            _lastUsed = entry;
+            _lastUsedEntry = entry;
         }
         if (!entry.IsRecorded) return;
         entry.LastPosition = log.NextPosition;
@@ -140,24 +140,24 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
                 reader.FirstBatchOffset = Math.Min(reader.FirstBatchOffset, entry.FirstBatchOffset);
             }
             entry.FirstBatchOffset = long.MaxValue;
-            RemoveEnded(entry);
+            RemoveEndedSubscriptions(entry);
         }
-        foreach (var reader in _markedReaders) reader.Mark(log.EndOffset);
+        foreach (var reader in _markedReaders) reader.MarkRecordsAvailable(log.EndOffset);
         log.Publish();
         foreach (var reader in _markedReaders)
         {
             if (wakes is null) reader.Signal.Raise();
-            else wakes.Raise(reader.Signal);
+            else wakes.RaiseOrDefer(reader.Signal);
         }
         _dirtyGroups.Clear();
         _markedReaders.Clear();
     }
 
-    /// <summary>Returns how strongly the ring thread should throttle itself so that readers can catch up. See <see cref="ReaderBackpressure.ComputePressure"/>.</summary>
-    public double ComputeBackpressure(Instant now) => log.Backpressure.ComputePressure(now);
+    /// <summary>Returns how strongly the ring thread should throttle itself so that readers can catch up. See <see cref="ReaderBackpressure.ComputePauseFraction"/>.</summary>
+    public double ComputeBackpressure(Instant now) => log.Backpressure.ComputePauseFraction(now);
 
     /// <summary>Ends the log and wakes all readers once the node has left the cluster. Call it after the last <see cref="OnBatchEnd"/>, on the ring thread or after that thread has stopped.</summary>
-    public void End()
+    public void EndLog()
     {
         log.End();
         foreach (var entry in _entries.Values)
@@ -166,7 +166,7 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
         }
     }
 
-    private void StartSubscription(Entry entry, uint session)
+    private void StartSubscription(GroupRoutingEntry entry, uint session)
     {
         var at = entry.PendingJoins.FindIndex(expected => expected.Session == session);
         if (at < 0) return;   // The join belongs to a session that has since ended.
@@ -177,80 +177,80 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
         AddReader(entry, subscription);
     }
 
-    private static Subscription Watch(GroupReader reader, Entry entry, long position, long offset)
+    private static GroupSubscription Watch(GroupEventLogReader reader, GroupRoutingEntry entry, long position, long offset)
     {
-        var subscription = new Subscription(reader, entry.Number, entry.Name, 0, excludeOwnMessages: false) { FirstPosition = position + 1 };
+        var subscription = new GroupSubscription(reader, entry.Number, entry.Name, 0, excludeOwnMessages: false) { FirstPosition = position + 1 };
         reader.StartAfter(position, offset);
         AddReader(entry, subscription);
-        reader.Add(subscription);
+        reader.AddSubscription(subscription);
         return subscription;
     }
 
     // Call before adding the first reader. The start of recording consumes a log position of its own. Otherwise a client that had read up to the last position before recording stopped could resume and miss the gap.
-    private void StartRecording(Entry entry)
+    private void StartRecording(GroupRoutingEntry entry)
     {
-        if (!entry.IsRecorded) entry.RecordedAfter = log.ReserveMarkerPosition();
+        if (!entry.IsRecorded) entry.RecordingStartPosition = log.ReserveMarkerPosition();
     }
 
-    private static void AddReader(Entry entry, Subscription subscription)
+    private static void AddReader(GroupRoutingEntry entry, GroupSubscription subscription)
     {
         entry.Readers.Add(subscription);
         entry.ActiveReaderCount++;
     }
 
-    private void EndSubscription(Entry entry, uint session, long position)
+    private void EndSubscription(GroupRoutingEntry entry, uint session, long position)
     {
         if (!_sessions.TryGetValue(session, out var list)) return;
-        if (list.Find(own => own.Group == entry.Number && own.HasStarted) is not { } subscription) return;
+        if (list.Find(own => own.GroupNumber == entry.Number && own.HasStarted) is not { } subscription) return;
         subscription.LastPosition = position;
         list.Remove(subscription);
         entry.ActiveReaderCount--;   // Decrement now: if this was the last local member, the node stops reporting the group's messages.
         entry.HasEndedSubscriptions = true;
     }
 
-    private void MarkDirty(Entry entry, long offset)
+    private void MarkDirty(GroupRoutingEntry entry, long offset)
     {
         if (entry.FirstBatchOffset != long.MaxValue) return;
         entry.FirstBatchOffset = offset;
         _dirtyGroups.Add(entry);
     }
 
-    private void RemoveEnded(Entry entry)
+    private void RemoveEndedSubscriptions(GroupRoutingEntry entry)
     {
         if (entry.HasEndedSubscriptions) entry.Readers.RemoveAll(static subscription => subscription.HasEnded);
         entry.HasEndedSubscriptions = false;
         RemoveIfUnused(entry);
     }
 
-    private void RemoveSubscription(uint session, Subscription subscription)
+    private void RemoveSubscription(uint session, GroupSubscription subscription)
     {
         if (_sessions.TryGetValue(session, out var list)) list.Remove(subscription);
         RemoveFromEntry(subscription);
     }
 
-    private void RemoveFromEntry(Subscription subscription)
+    private void RemoveFromEntry(GroupSubscription subscription)
     {
-        if (!_entries.TryGetValue(subscription.Name, out var entry) || entry.Number != subscription.Group) return;
+        if (!_entries.TryGetValue(subscription.GroupName, out var entry) || entry.Number != subscription.GroupNumber) return;
         if (entry.Readers.Remove(subscription) && !subscription.HasEnded) entry.ActiveReaderCount--;
         entry.PendingJoins.RemoveAll(expected => expected.Subscription == subscription);
         RemoveIfUnused(entry);
     }
 
-    private void RemoveIfUnused(Entry entry)
+    private void RemoveIfUnused(GroupRoutingEntry entry)
     {
         if (entry.Readers.Count > 0 || entry.PendingJoins.Count > 0 || entry.IsRetained || entry.FirstBatchOffset != long.MaxValue) return;
         _entries.Remove(entry.Name);
-        if (_lastUsed == entry) _lastUsed = null;
+        if (_lastUsedEntry == entry) _lastUsedEntry = null;
     }
 
-    private Entry GetOrAddEntry(string group)
+    private GroupRoutingEntry GetOrAddEntry(string group)
     {
-        if (!_entries.TryGetValue(group, out var entry)) _entries[group] = entry = new Entry(++_lastGroupNumber, group);
+        if (!_entries.TryGetValue(group, out var entry)) _entries[group] = entry = new GroupRoutingEntry(++_lastGroupNumber, group);
         return entry;
     }
 
     /// <summary>The state of a group that a local client reads or has asked to join.</summary>
-    private sealed class Entry(uint number, string name)
+    private sealed class GroupRoutingEntry(uint number, string name)
     {
         public uint Number { get; } = number;
 
@@ -259,9 +259,9 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
         /// <summary>The string instance that the node uses for the group's name. It stays the same while the group has members, so it can be compared by reference.</summary>
         public string? CachedName { get; set; }
 
-        public List<(uint Session, Subscription Subscription)> PendingJoins { get; } = [];
+        public List<(uint Session, GroupSubscription Subscription)> PendingJoins { get; } = [];
 
-        public List<Subscription> Readers { get; } = [];
+        public List<GroupSubscription> Readers { get; } = [];
 
         /// <summary>The number of readers, excluding those whose final event is already in the log.</summary>
         public int ActiveReaderCount { get; set; }
@@ -273,7 +273,7 @@ internal sealed class GroupEventRouter(NodeId self, GroupLog log)
         public bool IsRecorded => ActiveReaderCount > 0 || IsRetained;
 
         /// <summary>While the group is being recorded, all of its events after this position were appended to the log.</summary>
-        public long RecordedAfter { get; set; }
+        public long RecordingStartPosition { get; set; }
 
         /// <summary>The log position of the group's most recent event.</summary>
         public long LastPosition { get; set; }

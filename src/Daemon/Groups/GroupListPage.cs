@@ -52,7 +52,7 @@ internal sealed class GroupListPage
     public static Proto.Group ToProto(string name, IReadOnlyList<GroupMember> members, bool withMembers)
     {
         var group = new Proto.Group { Name = name, MemberCount = (uint)members.Count };
-        if (withMembers) group.Members.Add(members.Select(ProtoGroups.ToProtoMember));
+        if (withMembers) group.Members.Add(members.Select(GroupProtoConverter.ToProtoMember));
         return group;
     }
 }

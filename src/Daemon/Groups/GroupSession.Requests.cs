@@ -22,11 +22,11 @@ internal sealed partial class GroupSession
     /// <summary>The time within which a client must send OpenSession after starting the call. Without this limit, an idle call would occupy a session slot indefinitely.</summary>
     public static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<uint, Subscription> _handles = [];
+    private readonly Dictionary<uint, GroupSubscription> _subscriptionsByHandle = [];
 
     /// <summary>Reads and handles requests until the client closes its request stream.</summary>
     /// <exception cref="RpcException">The first request is not OpenSession or arrives too late, or the node is leaving the cluster.</exception>
-    public async Task ReadAllAsync(IAsyncStreamReader<SessionRequest> requests, CancellationToken cancellationToken, CancellationToken leaving)
+    public async Task ReadAllAsync(IAsyncStreamReader<GroupSessionRequest> requests, CancellationToken cancellationToken, CancellationToken leaving)
     {
         using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leaving);
         try
@@ -36,7 +36,7 @@ internal sealed partial class GroupSession
             var next = requests.MoveNext(linkedCancellation.Token);
             if (_fastPathOffer is { } offer && await Task.WhenAny(next, offer.Accepted) != next)
             {
-                requests = _fastPath = await offer.OpenAsync(SessionRequest.FastPathParser);
+                requests = _fastPath = await offer.OpenAsync(GroupSessionRequest.FastPathParser);
                 _signal.CanRunInline = () => _reader.UnreadBytes <= FastPathOffer.RingThreadIoBytesMax;
                 next = requests.MoveNext(linkedCancellation.Token);
             }
@@ -45,15 +45,15 @@ internal sealed partial class GroupSession
         }
         catch (Exception error) when ((error is OperationCanceledException && leaving.IsCancellationRequested) || error is RingStoppedException)
         {
-            throw ApiErrors.Leaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
+            throw ApiErrors.NodeLeaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
         }
         finally
         {
-            _window.Complete();
+            _receiptWindow.Complete();
         }
     }
 
-    private async Task<bool> ReadFirstRequestAsync(IAsyncStreamReader<SessionRequest> requests, CancellationToken cancellationToken)
+    private async Task<bool> ReadFirstRequestAsync(IAsyncStreamReader<GroupSessionRequest> requests, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(OpenTimeout, _services.Time);
         using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
@@ -71,26 +71,26 @@ internal sealed partial class GroupSession
         }
     }
 
-    private async ValueTask OpenAsync(SessionRequest first, CancellationToken cancellationToken)
+    private async ValueTask OpenAsync(GroupSessionRequest first, CancellationToken cancellationToken)
     {
-        first.Send?.Dispose();
+        first.SendBatch?.Dispose();
         if (first.Message is not { RequestCase: Proto.GroupRequest.RequestOneofCase.Open } request)
-            throw ApiErrors.Invalid("NOT_OPENED", $"the first request of a session must be OpenSession, but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
+            throw ApiErrors.InvalidArgument("NOT_OPENED", $"the first request of a session must be OpenSession, but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
         if (Encoding.UTF8.GetByteCount(request.Open.Name) > ClientNameBytesMax)
-            throw ApiErrors.Invalid("PROGRAM_NAME", $"the client name is longer than {ClientNameBytesMax} bytes. Use a shorter name.");
-        Name = Printable.Escape(request.Open.Name, ClientNameBytesMax);
+            throw ApiErrors.InvalidArgument("PROGRAM_NAME", $"the client name is longer than {ClientNameBytesMax} bytes. Use a shorter name.");
+        ClientName = Printable.Escape(request.Open.Name, ClientNameBytesMax);
         // A window of uint.MaxValue disables credits: the client relies on the stream's own flow control.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
         else if (request.Open.WindowBytes != 0) Volatile.Write(ref _windowBytes, request.Open.WindowBytes);
-        _encoder.WritesRuns = request.Open.Runs;
+        _encoder.WritesMessageRuns = request.Open.Runs;
         if (request.Open.Lane) _fastPathOffer = _services.FastPath?.CreateOffer(_client);
         await EnqueueNoticeAsync(
             new Proto.GroupEvent
             {
                 Opened = new Proto.SessionOpened
                 {
-                    Self = ProtoGroups.ToProtoMember(new GroupMember(_services.Self, Pid, Id)),
-                    Boot = ProtoViews.FormatIncarnationId(_services.IncarnationId),
+                    Self = GroupProtoConverter.ToProtoMember(new GroupMember(_services.Self, ClientPid, Id)),
+                    Boot = ViewProtoMapper.FormatIncarnationId(_services.IncarnationId),
                     MessageBytesMax = (ulong)_services.MessageBytesMax,
                     SendWindow = ReceiptWindow.Capacity,
                     Lane = _fastPathOffer?.Ticket ?? ByteString.Empty,
@@ -99,9 +99,9 @@ internal sealed partial class GroupSession
             cancellationToken);
     }
 
-    private ValueTask HandleAsync(SessionRequest sessionRequest, CancellationToken cancellationToken)
+    private ValueTask HandleAsync(GroupSessionRequest sessionRequest, CancellationToken cancellationToken)
     {
-        if (sessionRequest.Send is { } send) return SendAsync(send, cancellationToken);
+        if (sessionRequest.SendBatch is { } send) return SendAsync(send, cancellationToken);
         var request = sessionRequest.Message!;   // A request that is not a plain send always has a parsed message.
         switch (request.RequestCase)
         {
@@ -128,61 +128,61 @@ internal sealed partial class GroupSession
     private async ValueTask JoinAsync(Proto.JoinGroup join, CancellationToken cancellationToken)
     {
         RemoveEndedSubscriptions();
-        var status = GroupStatus.Accepted;
-        if (GroupName.Check(join.Group) is { } nameError) await RejectAsync(join.Handle, GroupRejection.BadName, nameError, cancellationToken);
-        else if (_handles.TryGetValue(join.Handle, out var other)) await RejectAsync(join.Handle, GroupRejection.HandleInUse, GroupRejection.HandleInUseMessage(join.Handle, other.Name), cancellationToken);
-        else if (_handles.Count >= GroupRejection.SessionGroupsMax) await RejectAsync(join.Handle, GroupRejection.GroupsLimit, GroupRejection.GroupsLimitMessage, cancellationToken);
+        var status = GroupRequestStatus.Accepted;
+        if (GroupName.Validate(join.Group) is { } nameError) await RejectAsync(join.Handle, GroupRejection.InvalidNameCode, nameError, cancellationToken);
+        else if (_subscriptionsByHandle.TryGetValue(join.Handle, out var other)) await RejectAsync(join.Handle, GroupRejection.HandleInUseCode, GroupRejection.FormatHandleInUseMessage(join.Handle, other.GroupName), cancellationToken);
+        else if (_subscriptionsByHandle.Count >= GroupRejection.SessionGroupsMax) await RejectAsync(join.Handle, GroupRejection.GroupLimitCode, GroupRejection.GroupsLimitMessage, cancellationToken);
         else
         {
-            Subscription subscription;
+            GroupSubscription subscription;
             (status, subscription) = await _services.Host.InvokeAsync(loop => Join(loop, join), cancellationToken);
-            if (status == GroupStatus.Accepted) _handles[join.Handle] = subscription;
-            else await RejectAsync(join.Handle, GroupRejection.ErrorCode(status), GroupRejection.Message(status), cancellationToken);
+            if (status == GroupRequestStatus.Accepted) _subscriptionsByHandle[join.Handle] = subscription;
+            else await RejectAsync(join.Handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status), cancellationToken);
         }
     }
 
     // Registers the subscription and submits the join. Runs on the ring thread.
-    private (GroupStatus Status, Subscription Subscription) Join(RingLoop loop, Proto.JoinGroup join)
+    private (GroupRequestStatus Status, GroupSubscription Subscription) Join(RingLoop loop, Proto.JoinGroup join)
     {
-        if (_services.Router.IsMemberOrJoining(Id, join.Group)) return (GroupStatus.AlreadyJoined, null!);   // The caller ignores the subscription unless the join is accepted.
+        if (_services.Router.IsMemberOrJoining(Id, join.Group)) return (GroupRequestStatus.AlreadyJoined, null!);   // The caller ignores the subscription unless the join is accepted.
         var subscription = _services.Router.RegisterPendingJoin(Id, _reader, join.Group, join.Handle, join.WithoutOwn);
-        var result = loop.Node.JoinGroup(loop.Now, Id, Pid, join.Group, loop);
+        var result = loop.Node.JoinGroup(loop.Now, Id, ClientPid, join.Group, loop);
         _services.Router.CompleteJoin(Id, subscription, result);
         return (result.Status, subscription);
     }
 
     private async ValueTask LeaveAsync(Proto.LeaveGroup leave, CancellationToken cancellationToken)
     {
-        var status = GroupStatus.NotJoined;
+        var status = GroupRequestStatus.NotJoined;
         if (FindActiveSubscription(leave.Handle) is { } subscription)
         {
             subscription.IsLeaving = true;
             _services.Host.WakeForSubmits();
-            await _window.WaitUntilSubmitsProcessedAsync(cancellationToken);   // Messages sent before the leave must be ordered before it.
+            await _receiptWindow.WaitUntilSubmitsProcessedAsync(cancellationToken);   // Messages sent before the leave must be ordered before it.
             status = await _services.Host.InvokeAsync(loop => loop.Node.LeaveGroup(loop.Now, subscription.Slot, loop), cancellationToken);
         }
-        if (status != GroupStatus.Accepted) await RejectAsync(leave.Handle, GroupRejection.ErrorCode(status), GroupRejection.Message(status), cancellationToken);
+        if (status != GroupRequestStatus.Accepted) await RejectAsync(leave.Handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status), cancellationToken);
     }
 
     // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it with the rest.
     private async ValueTask SendAsync(SendBatch send, CancellationToken cancellationToken)
     {
         using var batch = send;
-        var slot = FindActiveSubscription(send.Handle)?.Slot ?? 0;
+        var slot = FindActiveSubscription(send.GroupHandle)?.Slot ?? 0;
         try
         {
             while (send.TryReadNextPayload(out var payload))
             {
-                if (_window.IsFull) _services.Host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
-                var tag = await _window.ReserveAsync(cancellationToken, send.WithoutReceipts);
-                if (slot == 0) _window.Reject(tag, ReceiptTable.NotJoinedText, _services.Now);
-                else if (payload.Length > _services.MessageBytesMax) _window.Reject(tag, _services.Receipts.TooLargeText, _services.Now);
+                if (_receiptWindow.IsFull) _services.Host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
+                var tag = await _receiptWindow.ReserveAsync(cancellationToken, send.WithoutReceipts);
+                if (slot == 0) _receiptWindow.MarkRejected(tag, ReceiptTable.NotJoinedText, _services.MonotonicNowNs);
+                else if (payload.Length > _services.MessageBytesMax) _receiptWindow.MarkRejected(tag, _services.Receipts.TooLargeText, _services.MonotonicNowNs);
                 else
                 {
-                    await _window.WaitForByteBudgetAsync(_services.Host, tag, payload.Length, cancellationToken);
-                    var following = send.TakeFollowingPayloads(_window.FreeSlots, out var count);
-                    _window.Reserve(count, following.Length, send.WithoutReceipts);
-                    var submission = new Submission(payload, send.Level, slot, send.AddSubmissionReference(_window), tag, following);
+                    await _receiptWindow.WaitForByteBudgetAsync(_services.Host, tag, payload.Length, cancellationToken);
+                    var following = send.TakeFollowingPayloads(_receiptWindow.FreeSlotCount, out var count);
+                    _receiptWindow.Reserve(count, following.Length, send.WithoutReceipts);
+                    var submission = new Submission(payload, send.Level, slot, send.AddSubmissionReference(_receiptWindow), tag, following);
                     if (!_services.Host.TryEnqueueWithoutWake(submission)) await SubmitAsync(send, submission, 1 + count, cancellationToken);
                 }
             }
@@ -191,7 +191,7 @@ internal sealed partial class GroupSession
         {
             _services.Host.WakeForSubmits();
         }
-        if (slot == 0) await RejectAsync(send.Handle, GroupRejection.ErrorCode(GroupStatus.NotJoined), GroupRejection.Message(GroupStatus.NotJoined), cancellationToken);
+        if (slot == 0) await RejectAsync(send.GroupHandle, GroupRejection.GetErrorCode(GroupRequestStatus.NotJoined), GroupRejection.GetMessage(GroupRequestStatus.NotJoined), cancellationToken);
     }
 
     private async ValueTask SubmitAsync(SendBatch send, Submission submission, int messages, CancellationToken cancellationToken)
@@ -203,23 +203,23 @@ internal sealed partial class GroupSession
         catch (Exception stopped) when (stopped is RingStoppedException or OperationCanceledException)
         {
             send.CancelSubmission();
-            for (var message = 0U; message < messages; message++) _window.Reject(submission.Tag + message, ReceiptTable.NotSentText, _services.Now);
+            for (var message = 0U; message < messages; message++) _receiptWindow.MarkRejected(submission.Tag + message, ReceiptTable.NotSentText, _services.MonotonicNowNs);
             throw;
         }
     }
 
-    private Subscription? FindActiveSubscription(uint handle) =>
-        _handles.TryGetValue(handle, out var subscription) && subscription is { IsLeaving: false, HasEnded: false } ? subscription : null;
+    private GroupSubscription? FindActiveSubscription(uint handle) =>
+        _subscriptionsByHandle.TryGetValue(handle, out var subscription) && subscription is { IsLeaving: false, HasEnded: false } ? subscription : null;
 
     private void RemoveEndedSubscriptions()
     {
-        if (_handles.Count == 0) return;
+        if (_subscriptionsByHandle.Count == 0) return;
         List<uint>? ended = null;
-        foreach (var (handle, subscription) in _handles)
+        foreach (var (handle, subscription) in _subscriptionsByHandle)
         {
             if (subscription.HasEnded) (ended ??= []).Add(handle);
         }
-        ended?.ForEach(handle => _handles.Remove(handle));
+        ended?.ForEach(handle => _subscriptionsByHandle.Remove(handle));
     }
 
     private ValueTask RejectAsync(uint handle, string reason, string message, CancellationToken cancellationToken) =>
@@ -227,7 +227,7 @@ internal sealed partial class GroupSession
 
     private async ValueTask EnqueueNoticeAsync(Proto.GroupEvent notice, CancellationToken cancellationToken)
     {
-        notice.TNs = _services.Now;
+        notice.TNs = _services.MonotonicNowNs;
         await _notices.Writer.WriteAsync(notice, cancellationToken);
         _signal.Raise();
     }

@@ -11,7 +11,7 @@ namespace Membership.Daemon.Groups;
 
 /// <summary>One client's group session. Holds the state shared by the task that reads its requests and the task that writes its events.</summary>
 /// <remarks>
-/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies (<see cref="PendingNoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions in the <see cref="GroupLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
+/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies (<see cref="PendingNoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions in the <see cref="GroupEventLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
 /// </remarks>
 internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
 {
@@ -32,14 +32,14 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     });
 
     private readonly BatchSignal _signal = new();
-    private readonly DisconnectState _disconnect;
-    private readonly GroupServices _services;
-    private readonly ReceiptWindow _window;
-    private readonly GroupReader _reader;
-    private readonly GroupEncoder _encoder;
+    private readonly SlowClientDisconnectState _disconnect;
+    private readonly GroupClientDependencies _services;
+    private readonly ReceiptWindow _receiptWindow;
+    private readonly GroupEventLogReader _reader;
+    private readonly GroupResponseEncoder _encoder;
     private readonly UnixPeer? _client;
     private FastPathOffer? _fastPathOffer;
-    private volatile FastPathConnection<SessionRequest>? _fastPath;   // Set once the client uses the fast path. All traffic then goes through it.
+    private volatile FastPathConnection<GroupSessionRequest>? _fastPath;   // Set once the client uses the fast path. All traffic then goes through it.
     private long _windowBytes = WindowBytesDefault;
     private long _sentBytes;
     private long _creditedBytes;
@@ -49,23 +49,23 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     /// <param name="services">The dependencies that all sessions share.</param>
     /// <param name="id">The session id, which is unique within this run of the daemon.</param>
     /// <param name="client">The credentials of a local client, or null for a remote client.</param>
-    public GroupSession(GroupServices services, uint id, UnixPeer? client)
+    public GroupSession(GroupClientDependencies services, uint id, UnixPeer? client)
     {
         (_services, Id, _client) = (services, id, client);
-        _disconnect = new DisconnectState(_signal);
-        _window = new ReceiptWindow(services.Receipts, _signal);
-        _reader = new GroupReader(services.Log, _signal) { OwnNode = services.Self.Value, OwnSession = id };
-        _encoder = new GroupEncoder(services.Log, hashesOnly: false);
+        _disconnect = new SlowClientDisconnectState(_signal);
+        _receiptWindow = new ReceiptWindow(services.Receipts, _signal);
+        _reader = new GroupEventLogReader(services.Log, _signal) { OwnNodeId = services.Self.Value, OwnSessionId = id };
+        _encoder = new GroupResponseEncoder(services.Log, hashesOnly: false);
     }
 
     /// <summary>The session id, which is unique within this run of the daemon.</summary>
     public uint Id { get; }
 
     /// <summary>The client's process id, or 0 for a remote client.</summary>
-    public uint Pid => (uint)(_client?.ProcessId ?? 0);
+    public uint ClientPid => (uint)(_client?.ProcessId ?? 0);
 
     /// <summary>The name that the client gave when it opened the session.</summary>
-    public string Name { get; private set; } = "";
+    public string ClientName { get; private set; } = "";
 
     /// <summary>Completes when the daemon disconnects the session for reading too slowly.</summary>
     public Task Disconnected => _disconnect.Task;
@@ -109,7 +109,7 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
         var hasWritten = false;   // Whether a response was written since the last wait.
         while (true)
         {
-            var armed = _signal.Arm();
+            var armed = _signal.WaitForNextRaise();
             var isLast = FillResponse();
             if (!_encoder.IsEmpty)
             {
@@ -138,16 +138,16 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     private bool FillResponse()
     {
         while (!_encoder.IsFull && _notices.Reader.TryRead(out var notice)) _encoder.Add(notice);
-        if (!_encoder.IsFull) _encoder.AddReceipts(_window);
+        if (!_encoder.IsFull) _encoder.AddReceipts(_receiptWindow);
         if (DisconnectReason is null && !_encoder.IsFull) AddEvents();
         if (DisconnectReason is { } reason)
         {
-            var (resume, missed) = GroupResumption.GetResumePoint(_services.Log, _reader);
-            var message = string.Create(CultureInfo.InvariantCulture, $"{reason} The session was removed from all its groups. {missed} {GroupResumption.SessionRecoveryText}");
-            _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
+            var (resume, missed) = GroupResumeMessages.GetResumePoint(_services.Log, _reader);
+            var message = string.Create(CultureInfo.InvariantCulture, $"{reason} The session was removed from all its groups. {missed} {GroupResumeMessages.SessionRecoveryText}");
+            _encoder.Add(new Proto.GroupEvent { TNs = _services.MonotonicNowNs, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
             return true;
         }
-        return _encoder.IsEmpty && _window.HasEnded;
+        return _encoder.IsEmpty && _receiptWindow.HasEnded;
     }
 
     private void AddEvents()
@@ -157,18 +157,18 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
         while (!_encoder.IsFull && !isBlocked)
         {
             var found = _reader.ReadNext(out var record, out var offset, out var subscription);
-            if (found == ReadResult.NoData) break;
-            isBlocked = found == ReadResult.Event && IsWindowFull;
+            if (found == LogReadResult.NoData) break;
+            isBlocked = found == LogReadResult.Event && IsFlowControlWindowFull;
             if (isBlocked) _reader.Rewind(offset);
-            else if (found == ReadResult.Overwritten || !_encoder.TryAdd(_reader, record, offset, subscription)) _disconnect.Disconnect(SlowClientLog.OverrunReason);
-            else if (record.Prefix.Position == subscription.LastPosition) _reader.Remove(subscription);
+            else if (found == LogReadResult.Overwritten || !_encoder.TryAdd(_reader, record, offset, subscription)) _disconnect.Disconnect(SlowClientLog.OverrunReason);
+            else if (record.Prefix.Position == subscription.LastPosition) _reader.RemoveSubscription(subscription);
             if (DisconnectReason is not null) break;
         }
         if (!isBlocked) Volatile.Write(ref _blockedSince, 0);
         else if (_blockedSince == 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());
     }
 
-    private bool IsWindowFull => _sentBytes + _encoder.EventBytes - Volatile.Read(ref _creditedBytes) >= Volatile.Read(ref _windowBytes);
+    private bool IsFlowControlWindowFull => _sentBytes + _encoder.EventBytes - Volatile.Read(ref _creditedBytes) >= Volatile.Read(ref _windowBytes);
 
     private bool HasStalled(long since) => since != 0 && _services.Time.GetElapsedTime(since) >= StallTimeout;
 }

@@ -11,26 +11,26 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Groups;
 
 /// <summary>One client's watch of a group. Determines the start position and writes the group's events to the client.</summary>
-/// <remarks>Events are stored once for all clients in the <see cref="GroupLog"/>. A client that stops reading is disconnected and receives a position at which it can resume.</remarks>
+/// <remarks>Events are stored once for all clients in the <see cref="GroupEventLog"/>. A client that stops reading is disconnected and receives a position at which it can resume.</remarks>
 internal sealed class GroupWatch : IStallMonitoredStream
 {
     private readonly BatchSignal _signal = new();
-    private readonly DisconnectState _disconnect;
-    private readonly GroupServices _services;
+    private readonly SlowClientDisconnectState _disconnect;
+    private readonly GroupClientDependencies _services;
     private readonly Proto.WatchGroupRequest _request;
-    private readonly GroupReader _reader;
-    private readonly GroupEncoder _encoder;
-    private Subscription? _subscription;
+    private readonly GroupEventLogReader _reader;
+    private readonly GroupResponseEncoder _encoder;
+    private GroupSubscription? _subscription;
     private long _writingSince;
 
     /// <param name="services">The dependencies that all group clients share.</param>
     /// <param name="request">The group to watch and the position to start after.</param>
-    public GroupWatch(GroupServices services, Proto.WatchGroupRequest request)
+    public GroupWatch(GroupClientDependencies services, Proto.WatchGroupRequest request)
     {
         (_services, _request) = (services, request);
-        _disconnect = new DisconnectState(_signal);
-        _reader = new GroupReader(services.Log, _signal);
-        _encoder = new GroupEncoder(services.Log, hashesOnly: !request.Payloads);
+        _disconnect = new SlowClientDisconnectState(_signal);
+        _reader = new GroupEventLogReader(services.Log, _signal);
+        _encoder = new GroupResponseEncoder(services.Log, hashesOnly: !request.Payloads);
     }
 
     /// <summary>Completes when the daemon disconnects the client for reading too slowly.</summary>
@@ -56,17 +56,17 @@ internal sealed class GroupWatch : IStallMonitoredStream
     /// <exception cref="RpcException">The requested position is unavailable, or the node has stopped.</exception>
     public async Task RegisterAsync()
     {
-        var incarnationId = ProtoViews.FormatIncarnationId(_services.IncarnationId);
+        var incarnationId = ViewProtoMapper.FormatIncarnationId(_services.IncarnationId);
         var startsNow = _request.AfterPosition == 0;
         var isOtherIncarnation = !startsNow && _request.Boot.Length > 0 && _request.Boot != incarnationId;
         var start = await _services.Host.InvokeAsync(loop => Register(loop, isOtherIncarnation), CancellationToken.None).WithStoppedAsRpcError();   // Quick and not cancellable, so that a registered watch is always unregistered.
-        if (_subscription is null) throw GroupResumption.CreateResumeError(_services.Log, _request, incarnationId, start.LastPosition, start.RecordedAfter);
+        if (_subscription is null) throw GroupResumeMessages.CreateResumeError(_services.Log, _request, incarnationId, start.LastPosition, start.RecordedAfter);
         _encoder.WriteIncarnationId(_services.IncarnationId);
         if (!startsNow) return;
-        var currentMembership = new Proto.GroupMembership { Group = _request.Group, Members = { start.Members.Select(ProtoGroups.ToProtoMember) } };
+        var currentMembership = new Proto.GroupMembership { Group = _request.Group, Members = { start.Members.Select(GroupProtoConverter.ToProtoMember) } };
         if (start.View is { } view) currentMembership.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
         _subscription.IsGroupNameSent = true;
-        _encoder.Add(new Proto.GroupEvent { Position = (ulong)start.LastPosition, TNs = _services.Now, Membership = currentMembership });
+        _encoder.Add(new Proto.GroupEvent { Position = (ulong)start.LastPosition, TNs = _services.MonotonicNowNs, Membership = currentMembership });
     }
 
     /// <summary>Unregisters the watch. Called on the ring thread.</summary>
@@ -83,18 +83,18 @@ internal sealed class GroupWatch : IStallMonitoredStream
         var response = new EncodedResponse();
         for (var isFirst = true; ; isFirst = false)
         {
-            var armed = _signal.Arm();
+            var armed = _signal.WaitForNextRaise();
             var isLast = FillResponse();
             if (isFirst || !_encoder.IsEmpty)
             {
-                _encoder.AppendHashes();
+                _encoder.AppendPayloadHashes();
                 response.Bytes = _encoder.Response;
                 Volatile.Write(ref _writingSince, _services.Time.GetTimestamp());
                 await stream.WriteAsync(response, cancellationToken);
                 Volatile.Write(ref _writingSince, 0);
                 _encoder.Clear();
             }
-            else if (_services.Log.HasEnded) throw ApiErrors.Stopped("the daemon has left the cluster and is shutting down");
+            else if (_services.Log.HasEnded) throw ApiErrors.DaemonStopped("the daemon has left the cluster and is shutting down");
             else await armed.WaitAsync(cancellationToken);
             if (isLast) return;
         }
@@ -105,9 +105,9 @@ internal sealed class GroupWatch : IStallMonitoredStream
     {
         var (hub, node, after) = (_services.Router, loop.Node, _request.AfterPosition);
         if (after == 0) _subscription = hub.Watch(_reader, _request.Group);
-        else if (!isOtherIncarnation && after < (ulong)_services.Log.NextPosition) _subscription = hub.WatchAfter(_reader, _request.Group, (long)after);
+        else if (!isOtherIncarnation && after < (ulong)_services.Log.NextPosition) _subscription = hub.WatchAfterPosition(_reader, _request.Group, (long)after);
         if (_subscription is not null) node.WatchGroup(_request.Group);
-        return new StartState(_services.Log.NextPosition - 1, hub.RecordedAfter(_request.Group), node.Groups.MembersOf(_request.Group), node.View);
+        return new StartState(_services.Log.NextPosition - 1, hub.GetRecordingStartPosition(_request.Group), node.Groups.MembersOf(_request.Group), node.View);
     }
 
     // Fills the next response. Returns true if it is the watch's last response.
@@ -115,9 +115,9 @@ internal sealed class GroupWatch : IStallMonitoredStream
     {
         if (DisconnectReason is null) AddEvents();
         if (DisconnectReason is not { } reason) return false;
-        var (resume, missed) = GroupResumption.GetResumePoint(_services.Log, _reader);
+        var (resume, missed) = GroupResumeMessages.GetResumePoint(_services.Log, _reader);
         var message = string.Create(CultureInfo.InvariantCulture, $"{reason} {missed} Restart the watch with after_position {resume}.");
-        _encoder.Add(new Proto.GroupEvent { TNs = _services.Now, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
+        _encoder.Add(new Proto.GroupEvent { TNs = _services.MonotonicNowNs, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
         return true;
     }
 
@@ -127,8 +127,8 @@ internal sealed class GroupWatch : IStallMonitoredStream
         while (!_encoder.IsFull)
         {
             var found = _reader.ReadNext(out var record, out var offset, out var subscription);
-            if (found == ReadResult.NoData) return;
-            if (found == ReadResult.Event && _encoder.TryAdd(_reader, record, offset, subscription)) continue;
+            if (found == LogReadResult.NoData) return;
+            if (found == LogReadResult.Event && _encoder.TryAdd(_reader, record, offset, subscription)) continue;
             _disconnect.Disconnect(SlowClientLog.OverrunReason);
             return;
         }

@@ -3,7 +3,7 @@ using Membership.Daemon.Ring;
 namespace Membership.Daemon.Groups;
 
 /// <summary>Keeps recording a group for a while after a client was disconnected from it, so that the client can read the missed events when it reconnects.</summary>
-/// <remarks>Use only on the ring thread, except for <see cref="Any"/>. If more than <see cref="Max"/> groups are retained, the oldest is released first.</remarks>
+/// <remarks>Use only on the ring thread, except for <see cref="Any"/>. If more than <see cref="RetainedGroupsMax"/> groups are retained, the oldest is released first.</remarks>
 internal sealed class RetainedGroups(GroupEventRouter router, TimeProvider time)
 {
     /// <summary>How long a group stays recorded after a client was disconnected from it.</summary>
@@ -13,7 +13,7 @@ internal sealed class RetainedGroups(GroupEventRouter router, TimeProvider time)
     public static readonly TimeSpan ExpiryCheckInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The maximum number of groups that are retained at the same time.</summary>
-    public const int Max = 256;
+    public const int RetainedGroupsMax = 256;
 
     private readonly List<(string Group, long Since)> _retained = [];   // Oldest first.
     private int _count;
@@ -24,12 +24,12 @@ internal sealed class RetainedGroups(GroupEventRouter router, TimeProvider time)
     /// <summary>Starts or restarts the retention period of a group. Call it while the disconnected client is still subscribed.</summary>
     public void Retain(RingLoop loop, string group)
     {
-        if (!router.Retain(group)) return;
+        if (!router.TryRetainRecording(group)) return;
         var at = _retained.FindIndex(retained => retained.Group == group);
         if (at >= 0) _retained.RemoveAt(at);
         else loop.Node.WatchGroup(group);
         _retained.Add((group, time.GetTimestamp()));
-        if (_retained.Count > Max) Release(loop, 1);
+        if (_retained.Count > RetainedGroupsMax) ReleaseOldest(loop, 1);
         Volatile.Write(ref _count, _retained.Count);
     }
 
@@ -37,16 +37,16 @@ internal sealed class RetainedGroups(GroupEventRouter router, TimeProvider time)
     public void ReleaseExpired(RingLoop loop)
     {
         var due = _retained.FindIndex(retained => time.GetElapsedTime(retained.Since) < RetentionPeriod);
-        Release(loop, due < 0 ? _retained.Count : due);
+        ReleaseOldest(loop, due < 0 ? _retained.Count : due);
         Volatile.Write(ref _count, _retained.Count);
     }
 
-    private void Release(RingLoop loop, int count)
+    private void ReleaseOldest(RingLoop loop, int count)
     {
         foreach (var (group, _) in _retained[..count])
         {
             loop.Node.UnwatchGroup(group);
-            router.Release(group);
+            router.ReleaseRecording(group);
         }
         _retained.RemoveRange(0, count);
     }

@@ -11,26 +11,26 @@ namespace Membership.Daemon.Groups;
 
 /// <summary>Holds the payloads of one SendToGroup request in a pooled buffer, which is returned after the ring thread has consumed the last payload.</summary>
 /// <remarks>A single task extracts the payloads. The ring thread reports a result for each payload that was submitted to it.</remarks>
-internal sealed class SendBatch : ISubmitSink, IDisposable
+internal sealed class SendBatch : ISubmitResultSink, IDisposable
 {
     /// <summary>The largest buffer that is rented from the pool. Larger buffers are garbage-collected, because the pool would hold their memory permanently.</summary>
     public const int RentedBytesMax = 1024 * 1024;
 
     /// <summary>The maximum number of extra messages and bytes that share one entry of the ring thread's queue. The limits keep other clients from waiting long.</summary>
-    private const int FollowingMax = 31, FollowingBytesMax = 4096;
+    private const int ExtraMessagesPerEntryMax = 31, ExtraBytesPerEntryMax = 4096;
 
     private const byte SendTag = (Proto.GroupRequest.SendFieldNumber << 3) | 2;   // Protobuf wire type 2 (length-delimited).
 
     private readonly byte[] _buffer;
     private readonly int _length;
-    private ReceiptWindow? _window;
+    private ReceiptWindow? _receiptWindow;
     private int _offset;
     private int _referenceCount = 1;
 
     private SendBatch(byte[] buffer, int length) => (_buffer, _length) = (buffer, length);
 
     /// <summary>The client-chosen handle that identifies its group membership.</summary>
-    public uint Handle { get; private set; }
+    public uint GroupHandle { get; private set; }
 
     /// <summary>The delivery guarantee for all messages in the batch.</summary>
     public DeliveryLevel Level { get; private set; } = DeliveryLevel.Agreed;
@@ -77,36 +77,36 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
     {
         var start = _offset;
         var fields = new WireReader(_buffer.AsSpan(start, _length - start));
-        for (count = 0; count < Math.Min(max, FollowingMax) && fields.Next(); count++)
+        for (count = 0; count < Math.Min(max, ExtraMessagesPerEntryMax) && fields.Next(); count++)
         {
-            if (fields.Field != Proto.SendToGroup.PayloadsFieldNumber || _length - fields.Left - start > FollowingBytesMax) break;
+            if (fields.Field != Proto.SendToGroup.PayloadsFieldNumber || _length - fields.Left - start > ExtraBytesPerEntryMax) break;
             _offset = _length - fields.Left;
         }
         return _buffer.AsMemory(start, _offset - start);
     }
 
     /// <summary>Adds a buffer reference for a submission that is about to be queued. Returns a sink that forwards the results to the given window.</summary>
-    public ISubmitSink AddSubmissionReference(ReceiptWindow window)
+    public ISubmitResultSink AddSubmissionReference(ReceiptWindow window)
     {
-        _window = window;
+        _receiptWindow = window;
         Interlocked.Increment(ref _referenceCount);
         return this;
     }
 
     /// <summary>Drops the buffer reference of a submission that could not be queued and will therefore get no result.</summary>
-    public void CancelSubmission() => Release();
+    public void CancelSubmission() => ReleaseBufferReference();
 
     /// <inheritdoc/>
     public void OnSubmitResult(ulong tag, SendResult result, bool isLast)
     {
-        _window!.OnSubmitResult(tag, result, isLast);   // Not null: the window is set before the first submission is queued.
-        if (isLast) Release();
+        _receiptWindow!.OnSubmitResult(tag, result, isLast);   // Not null: the window is set before the first submission is queued.
+        if (isLast) ReleaseBufferReference();
     }
 
     /// <summary>Drops the extracting task's buffer reference. No further payload may be extracted.</summary>
-    public void Dispose() => Release();
+    public void Dispose() => ReleaseBufferReference();
 
-    private void Release()
+    private void ReleaseBufferReference()
     {
         if (Interlocked.Decrement(ref _referenceCount) == 0 && _length <= RentedBytesMax) ArrayPool<byte>.Shared.Return(_buffer);
     }
@@ -123,7 +123,7 @@ internal sealed class SendBatch : ISubmitSink, IDisposable
             {
                 switch (fields.Field)
                 {
-                    case Proto.SendToGroup.HandleFieldNumber when fields.IsNumber: Handle = (uint)fields.Number; break;
+                    case Proto.SendToGroup.HandleFieldNumber when fields.IsNumber: GroupHandle = (uint)fields.Number; break;
                     case Proto.SendToGroup.PayloadsFieldNumber when fields.IsBytes: break;
                     case Proto.SendToGroup.LevelFieldNumber when fields.IsNumber: Level = (int)fields.Number == (int)Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed; break;
                     case Proto.SendToGroup.WithoutReceiptsFieldNumber when fields.IsNumber: WithoutReceipts = fields.Number != 0; break;

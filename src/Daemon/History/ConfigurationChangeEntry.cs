@@ -6,8 +6,8 @@ namespace Membership.Daemon.History;
 /// <summary>Builds the history entry for a configuration change that has become active.</summary>
 internal static class ConfigurationChangeEntry
 {
-    private const int NamesMax = 4;
-    private const int ReasonMax = 1000;
+    private const int ListedNamesMax = 4;
+    private const int ReasonLengthMax = 1000;
 
     /// <summary>Creates an entry that lists the changed settings, or returns null if nothing changed.</summary>
     /// <param name="differences">The differences between the previous and the new active configuration.</param>
@@ -18,11 +18,11 @@ internal static class ConfigurationChangeEntry
         var all = differences.ToList();
         if (all.Count == 0) return null;
         var names = all.Select(static difference => difference.What).Distinct().ToList();
-        var others = names.Count - NamesMax;
+        var others = names.Count - ListedNamesMax;
         var reason = string.Join("; ", all.Select(ConfigurationDifferences.Format));
-        return new HistoryEntry(at, "files", $"configuration changed: {string.Join(", ", names.Take(NamesMax))}{(others > 0 ? $" and {others} more" : "")}", [.. names.Select(GetSubject).Distinct()])
+        return new HistoryEntry(at, "files", $"configuration changed: {string.Join(", ", names.Take(ListedNamesMax))}{(others > 0 ? $" and {others} more" : "")}", [.. names.Select(GetSubject).Distinct()])
         {
-            Reason = reason.Length > ReasonMax ? $"{reason[..ReasonMax]}..." : reason,
+            Reason = reason.Length > ReasonLengthMax ? $"{reason[..ReasonLengthMax]}..." : reason,
             Id = id,
         };
     }

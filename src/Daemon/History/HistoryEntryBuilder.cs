@@ -19,12 +19,12 @@ internal sealed class HistoryEntryBuilder
     /// <summary>How long a link state must be stable before it is recorded. A link that goes down because its node failed gets no entry of its own.</summary>
     private static readonly TimeSpan LinkSettleTime = TimeSpan.FromSeconds(3);
 
-    private readonly HashSet<NodeId> _leftCleanly = [];
+    private readonly HashSet<NodeId> _nodesThatLeftCleanly = [];
     private readonly Dictionary<(NodeId Node, LinkId Link), (LinkState State, DateTimeOffset At)> _pendingLinkChanges = [];
     private readonly Dictionary<(NodeId Node, LinkId Link), LinkState> _recordedLinkStates = [];
     private readonly NodeId _self;
-    private readonly CurrentConfiguration _current;
-    private readonly ResourceEntryBuilder _resourceEntries;
+    private readonly CurrentConfiguration _currentConfiguration;
+    private readonly ResourceHistoryEntryBuilder _resourceEntries;
     private readonly HashSet<(NodeId Machine, ulong Era, ulong Step)> _recordedFencingOperations = [];
     private List<NodeId> _members = [];
     private bool? _isQuorate;
@@ -36,8 +36,8 @@ internal sealed class HistoryEntryBuilder
     /// <param name="earlierEntries">The entries that earlier daemon runs recorded, oldest first.</param>
     public HistoryEntryBuilder(NodeId self, CurrentConfiguration current, IEnumerable<HistoryEntry> earlierEntries)
     {
-        (_self, _current) = (self, current);
-        _resourceEntries = new ResourceEntryBuilder(current, WithNames, node => _members.Contains(node) ? null : _leftCleanly.Contains(node) ? ResourceEntryBuilder.DepartureKind.Left : ResourceEntryBuilder.DepartureKind.Lost, earlierEntries.Where(static each => each is { Kind: "resource", About.Count: > 0 }).GroupBy(static each => each.About[0]).ToDictionary(static each => each.Key, static each => each.Last().Id));
+        (_self, _currentConfiguration) = (self, current);
+        _resourceEntries = new ResourceHistoryEntryBuilder(current, WithNames, node => _members.Contains(node) ? null : _nodesThatLeftCleanly.Contains(node) ? ResourceHistoryEntryBuilder.DepartureKind.Left : ResourceHistoryEntryBuilder.DepartureKind.Lost, earlierEntries.Where(static each => each is { Kind: "resource", About.Count: > 0 }).GroupBy(static each => each.About[0]).ToDictionary(static each => each.Key, static each => each.Last().Id));
     }
 
     /// <summary>Returns the history entries for a ring event.</summary>
@@ -45,13 +45,13 @@ internal sealed class HistoryEntryBuilder
     {
         switch (ringEvent)
         {
-            case RingEvent.View { Value.Transitional: false } view: return CreateEntries(view.Value, at);
+            case RingEvent.View { Value.IsTransitional: false } view: return CreateEntries(view.Value, at);
             case RingEvent.Quorum quorum when quorum.State.IsQuorate != _isQuorate && !quorum.State.IsSynchronizing:
                 var isFirst = _isQuorate is null && !quorum.State.IsQuorate;   // a node that has just started has no quorum yet, which is not worth an entry
                 _isQuorate = quorum.State.IsQuorate;
-                return isFirst ? [] : [new HistoryEntry(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum and cannot run resources", [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_current.NameOf) }];
-            case RingEvent.FromNode { Fact: NodeLogEvent.Peer { Reason: PeerReason.Left } left }:
-                _leftCleanly.Add(left.Node);
+                return isFirst ? [] : [new HistoryEntry(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum and cannot run resources", [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_currentConfiguration.NameOf) }];
+            case RingEvent.FromNode { Fact: NodeLogEvent.Peer { Reason: PeerChangeReason.Left } left }:
+                _nodesThatLeftCleanly.Add(left.Node);
                 return [];
             case RingEvent.FromNode { Fact: NodeLogEvent.Link { State: not LinkState.OneWay } link }:
                 _pendingLinkChanges[(link.Node, link.LinkId)] = (link.State, at);
@@ -98,7 +98,7 @@ internal sealed class HistoryEntryBuilder
         if (before is not null && ConfigurationChangeEntry.Create(ConfigurationDifferences.Compare(before, activeConfiguration), at, $"files {activeConfiguration.Digest:x16}") is { } configurationEntry) yield return configurationEntry;
     }
 
-    private HistoryEntry CreateLocksReleasedEntry(FreedLocks freed, string id, DateTimeOffset at)
+    private HistoryEntry CreateLocksReleasedEntry(LocksFreedByDaemonFailure freed, string id, DateTimeOffset at)
     {
         var (node, others) = (NameOf(freed.Node), freed.Count - freed.Names.Count);
         var names = string.Join(", ", freed.Names.Select(static name => Printable.Escape(name)));
@@ -113,14 +113,14 @@ internal sealed class HistoryEntryBuilder
         _members = members;
         var id = view.Id.ToString() ?? "";
         List<string> names = [.. members.Select(NameOf)];
-        foreach (var left in lost.GroupBy(_leftCleanly.Contains))
-            yield return new HistoryEntry(at, "view", $"{Names.Join([.. left.Select(NameOf)])} {(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}", [.. left.Select(NameOf)]) { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
+        foreach (var left in lost.GroupBy(_nodesThatLeftCleanly.Contains))
+            yield return new HistoryEntry(at, "view", $"{NameListFormatter.Join([.. left.Select(NameOf)])} {(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}", [.. left.Select(NameOf)]) { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
         if (joined.Count > 0)
-            yield return new HistoryEntry(at, "view", isFirst ? $"{NameOf(_self)} joined the cluster with {Names.Join([.. joined.Select(NameOf)])}" : $"{Names.Join([.. joined.Select(NameOf)])} {(joined.Count == 1 ? "has" : "have")} joined the cluster", [.. joined.Select(NameOf)]) { Id = $"{id} come", Members = names };
-        _leftCleanly.ExceptWith(joined);
+            yield return new HistoryEntry(at, "view", isFirst ? $"{NameOf(_self)} joined the cluster with {NameListFormatter.Join([.. joined.Select(NameOf)])}" : $"{NameListFormatter.Join([.. joined.Select(NameOf)])} {(joined.Count == 1 ? "has" : "have")} joined the cluster", [.. joined.Select(NameOf)]) { Id = $"{id} come", Members = names };
+        _nodesThatLeftCleanly.ExceptWith(joined);
     }
 
-    private string NameOf(NodeId node) => _current.GetDisplayName(node);
+    private string NameOf(NodeId node) => _currentConfiguration.GetDisplayName(node);
 
-    private string WithNames(string text) => ReplicatedText.WithNames(text, _current.NameOf);
+    private string WithNames(string text) => ReplicatedText.ReplaceNodeIdsWithNames(text, _currentConfiguration.NameOf);
 }

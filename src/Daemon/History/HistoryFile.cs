@@ -9,14 +9,14 @@ namespace Membership.Daemon.History;
 internal sealed class HistoryFile(string directory, Action onDiskError)
 {
     /// <summary>The name of the current file. The rotated file has the suffix <c>.1</c>.</summary>
-    public const string Name = "history";
+    public const string FileName = "history";
 
     /// <summary>The maximum size of each of the two files, in bytes.</summary>
     public const int BytesMax = 4 * 1024 * 1024;
 
     private readonly Lock _gate = new();
 
-    private string CurrentPath => Path.Combine(directory, Name);
+    private string CurrentPath => Path.Combine(directory, FileName);
 
     private string RotatedPath => $"{CurrentPath}.1";
 

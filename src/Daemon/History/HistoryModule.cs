@@ -14,10 +14,10 @@ namespace Membership.Daemon.History;
 /// <param name="file">The file that the recorder writes.</param>
 /// <param name="resources">The source of the resource states whose changes are recorded.</param>
 /// <param name="getDecisionLog">Fetches the log of recent decisions from the ring thread.</param>
-internal sealed class HistoryModule(HistoryRecorder recorder, HistoryFile file, ResourceHistory resources, Func<CancellationToken, Task<DecisionFile>> getDecisionLog) : HistoryService.HistoryServiceBase, IDaemonModule
+internal sealed class HistoryModule(HistoryRecorder recorder, HistoryFile file, ResourceHistory resources, Func<CancellationToken, Task<DecisionLogFile>> getDecisionLog) : HistoryService.HistoryServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of events in one response.</summary>
-    public const int EventsMax = 10_000;
+    public const int EventsPerResponseMax = 10_000;
 
     private const int DefaultEventCount = 200;
 
@@ -43,7 +43,7 @@ internal sealed class HistoryModule(HistoryRecorder recorder, HistoryFile file, 
     /// <summary>Reads the events that match the request from disk.</summary>
     public GetHistoryResponse ReadEvents(GetHistoryRequest request)
     {
-        var last = request.Last == 0 ? DefaultEventCount : (int)Math.Min(request.Last, EventsMax);
+        var last = request.Last == 0 ? DefaultEventCount : (int)Math.Min(request.Last, EventsPerResponseMax);
         var found = file.Read().Where(each => each.At.ToUnixTimeMilliseconds() is var at && at >= request.FromUnixMs && (request.ToUnixMs == 0 || at <= request.ToUnixMs) && (request.About.Length == 0 || each.About.Contains(request.About)));
         return new GetHistoryResponse { Node = recorder.LocalNodeName, Events = { found.OrderBy(static each => each.At).TakeLast(last).Select(static each => each.ToProto()) } };
     }

@@ -14,17 +14,17 @@ namespace Membership.Daemon.History;
 /// <param name="time">The clock for event timestamps.</param>
 internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current, HistoryFile file, TimeProvider time)
 {
-    private const string StopKind = "stop";
+    private const string DaemonStopEventKind = "stop";
 
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    private readonly Channel<(object What, DateTimeOffset At)> _reports = Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });   // when the queue is full, new reports are dropped
+    private readonly Channel<(object What, DateTimeOffset At)> _pendingEvents = Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });   // when the queue is full, new reports are dropped
 
     private volatile bool _isStopping;
 
     /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
-    public void Add(RingEvent ringEvent)
+    public void RecordRingEvent(RingEvent ringEvent)
     {
         if (ringEvent is RingEvent.View or RingEvent.Quorum or RingEvent.FromNode { Fact: Node.NodeLogEvent.Peer or Node.NodeLogEvent.Link or Node.NodeLogEvent.LocksFreed }) Enqueue(ringEvent);
     }
@@ -33,9 +33,9 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     public void RecordActiveConfiguration(ClusterConfiguration configuration) => Enqueue(configuration);
 
     /// <summary>Records a state-changing API call made by an operator or a client.</summary>
-    public void RecordCommand(CompletedCall call)
+    public void RecordCommand(AuditedCall call)
     {
-        var text = CommandText.Describe(call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
+        var text = MbrCommandFormatter.Describe(call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
         var reason = call.Error is null ? $"caller {call.Identity}" : $"caller {call.Identity}; failed with {call.Error}";
         Enqueue(new HistoryEntry(time.GetUtcNow(), "operator", text, [LocalNodeName]) { Reason = reason });
     }
@@ -54,7 +54,7 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         await Task.Yield();   // do not delay startup by reading several megabytes of history
         var earlierEntries = file.Read();
         var builder = new HistoryEntryBuilder(self, current, earlierEntries);
-        file.Append([CreateStartEntry(earlierEntries is [.., var last] ? last : null)]);
+        file.Append([CreateDaemonStartEntry(earlierEntries is [.., var last] ? last : null)]);
         using var timer = new PeriodicTimer(FlushInterval, time);
         try
         {
@@ -66,13 +66,13 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         }
 
         Flush(builder);
-        if (_isStopping) file.Append([new HistoryEntry(time.GetUtcNow(), StopKind, $"the daemon on {LocalNodeName} is stopping", [LocalNodeName])]);   // must be the last line: CreateStartEntry uses it to detect a clean shutdown
+        if (_isStopping) file.Append([new HistoryEntry(time.GetUtcNow(), DaemonStopEventKind, $"the daemon on {LocalNodeName} is stopping", [LocalNodeName])]);   // must be the last line: CreateDaemonStartEntry uses it to detect a clean shutdown
     }
 
     private void Flush(HistoryEntryBuilder builder)
     {
         List<HistoryEntry> entries = [];
-        while (_reports.Reader.TryRead(out var report))
+        while (_pendingEvents.Reader.TryRead(out var report))
         {
             entries.AddRange(report.What switch
             {
@@ -90,13 +90,13 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     // A node that is leaving sees its peers disappear although they are still up, so only operator commands are recorded during shutdown.
     private void Enqueue(object report)
     {
-        if (!_isStopping || report is HistoryEntry) _reports.Writer.TryWrite((report, time.GetUtcNow()));
+        if (!_isStopping || report is HistoryEntry) _pendingEvents.Writer.TryWrite((report, time.GetUtcNow()));
     }
 
     /// <summary>Creates the "daemon started" entry, which notes the gap in the history since the previous daemon's last entry.</summary>
-    private HistoryEntry CreateStartEntry(HistoryEntry? last)
+    private HistoryEntry CreateDaemonStartEntry(HistoryEntry? last)
     {
-        var gap = last is null ? "" : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == StopKind ? "" : "; the previous daemon did not shut down cleanly")}";
+        var gap = last is null ? "" : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == DaemonStopEventKind ? "" : "; the previous daemon did not shut down cleanly")}";
         return new HistoryEntry(_startedAt, "start", $"the daemon on {LocalNodeName} started", [LocalNodeName]) { Reason = gap };
     }
 }

@@ -23,7 +23,7 @@ internal sealed class BackgroundProcessStarter
     /// <param name="startProcess">Starts the process. May block indefinitely.</param>
     /// <param name="cancellationToken">Abandons the start.</param>
     /// <exception cref="System.ComponentModel.Win32Exception">The executable was not found, or permission to run it was denied.</exception>
-    public static async Task<Process?> RunAsync(ProcessStartInfo program, Func<Process, bool> startProcess, CancellationToken cancellationToken)
+    public static async Task<Process?> StartProcessAsync(ProcessStartInfo program, Func<Process, bool> startProcess, CancellationToken cancellationToken)
     {
         if (BlockedStarts.ContainsKey(program.FileName)) return null;
         var start = new BackgroundProcessStarter(program, startProcess);
@@ -42,7 +42,7 @@ internal sealed class BackgroundProcessStarter
     }
 
     /// <summary>Kills a process and its children. Does nothing if the process has already exited.</summary>
-    public static void Kill(Process process)
+    public static void KillProcessTree(Process process)
     {
         try
         {
@@ -64,7 +64,7 @@ internal sealed class BackgroundProcessStarter
             return;
         }
 
-        if (failure is null) Kill(_process);
+        if (failure is null) KillProcessTree(_process);
         _process.Dispose();
         BlockedStarts.TryRemove(_file, out _);
     }

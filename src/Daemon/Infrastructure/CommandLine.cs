@@ -28,7 +28,7 @@ internal sealed record CommandLine
     public const string DefaultWitnessStateDirectory = "/var/lib/membership-witness";
 
     /// <summary>The text that --help prints.</summary>
-    public const string Help = $"""
+    public const string HelpText = $"""
         usage: membershipd --config FILE --node NAME [options]
                membershipd --check-config [FILE] [--node NAME] [--effective] [--json]
                membershipd --witness [--config FILE] [--state-dir DIR] [--check-config [FILE]]
@@ -62,7 +62,7 @@ internal sealed record CommandLine
     public string ConfigFile { get; private init; } = DefaultConfig;
 
     /// <summary>The name of the local node. If null, the node is detected by host name, then by IP address.</summary>
-    public string? Node { get; private init; }
+    public string? NodeName { get; private init; }
 
     public string StateDirectory { get; private init; } = DefaultStateDirectory;
 
@@ -70,10 +70,10 @@ internal sealed record CommandLine
     public string? KeeperDirectory { get; private init; }
 
     /// <summary>The path of the API socket. If null, api.socket from the configuration or the default path is used.</summary>
-    public string? Socket { get; private init; }
+    public string? SocketPath { get; private init; }
 
     /// <summary>The address of the HTTP endpoint. If null, api.page from the configuration is used.</summary>
-    public IPEndPoint? Page { get; private init; }
+    public IPEndPoint? PageEndpoint { get; private init; }
 
     public bool AllowFaultInjection { get; private init; }
 
@@ -91,16 +91,16 @@ internal sealed record CommandLine
     public bool CheckConfig { get; private init; }
 
     /// <summary>True to run as a witness instead of a node. A witness has its own configuration file and gRPC service.</summary>
-    public bool Witness { get; private init; }
+    public bool RunAsWitness { get; private init; }
 
-    public bool Effective { get; private init; }
+    public bool ShowEffectiveConfiguration { get; private init; }
 
-    public bool Json { get; private init; }
+    public bool JsonOutput { get; private init; }
 
     /// <summary>The file of recorded decisions to replay, or null for a normal run.</summary>
-    public string? Replay { get; private init; }
+    public string? ReplayFile { get; private init; }
 
-    private static readonly string[] Options =
+    private static readonly string[] KnownOptions =
     [
         "--config", "--node", "--state-dir", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--log-format", "--log-level", "--accept-new-identity",
         "--version", "--help", "--check-config", "--effective", "--json", "--witness", "--replay",
@@ -110,7 +110,7 @@ internal sealed record CommandLine
     private static readonly string[] NodeOnlyOptions = ["--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json", "--replay"];
 
     /// <summary>Parses the arguments. <c>--option VALUE</c> and <c>--option=VALUE</c> are equivalent.</summary>
-    /// <exception cref="StartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
+    /// <exception cref="DaemonStartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
     public static CommandLine Parse(IReadOnlyList<string> arguments)
     {
         var line = new CommandLine();
@@ -132,21 +132,21 @@ internal sealed record CommandLine
             switch (name)
             {
                 case "--config": line = line with { ConfigFile = ReadValue() }; break;
-                case "--node": line = line with { Node = ReadValue() }; break;
+                case "--node": line = line with { NodeName = ReadValue() }; break;
                 case "--state-dir": line = line with { StateDirectory = ReadValue() }; break;
                 case "--keeper-dir": line = line with { KeeperDirectory = ReadValue() }; break;
-                case "--socket": line = line with { Socket = ReadValue() }; break;
-                case "--page": line = line with { Page = ParsePage(ReadValue()) }; break;
-                case "--log-format": line = line with { LogFormat = ParseFormat(ReadValue()) }; break;
-                case "--log-level": line = line with { LogLevel = ParseLevel(ReadValue()) }; break;
+                case "--socket": line = line with { SocketPath = ReadValue() }; break;
+                case "--page": line = line with { PageEndpoint = ParsePageEndpoint(ReadValue()) }; break;
+                case "--log-format": line = line with { LogFormat = ParseLogFormat(ReadValue()) }; break;
+                case "--log-level": line = line with { LogLevel = ParseLogLevel(ReadValue()) }; break;
                 case "--allow-fault-injection": line = line with { AllowFaultInjection = true }; break;
                 case "--accept-new-identity": line = line with { AcceptNewIdentity = true }; break;
                 case "--version": line = line with { ShowVersion = true }; break;
                 case "--help" or "-h": line = line with { ShowHelp = true }; break;
-                case "--effective": line = line with { Effective = true }; break;
-                case "--json": line = line with { Json = true }; break;
-                case "--replay": line = line with { Replay = ReadValue() }; break;
-                case "--witness": line = line with { Witness = true }; break;
+                case "--effective": line = line with { ShowEffectiveConfiguration = true }; break;
+                case "--json": line = line with { JsonOutput = true }; break;
+                case "--replay": line = line with { ReplayFile = ReadValue() }; break;
+                case "--witness": line = line with { RunAsWitness = true }; break;
                 case "--check-config":
                     if (optional is not null && inlineValue is null) i++;
                     line = line with { CheckConfig = true, ConfigFile = optional ?? line.ConfigFile };
@@ -154,8 +154,8 @@ internal sealed record CommandLine
                 default: throw UnknownOptionError(name);
             }
         }
-        if (!line.CheckConfig && (line.Effective || line.Json)) throw UsageError($"{(line.Effective ? "--effective" : "--json")} requires --check-config");
-        return line.Witness ? ApplyWitnessDefaults(line, seen) : line;
+        if (!line.CheckConfig && (line.ShowEffectiveConfiguration || line.JsonOutput)) throw UsageError($"{(line.ShowEffectiveConfiguration ? "--effective" : "--json")} requires --check-config");
+        return line.RunAsWitness ? ApplyWitnessDefaults(line, seen) : line;
     }
 
     private static CommandLine ApplyWitnessDefaults(CommandLine line, HashSet<string> seen)
@@ -168,10 +168,10 @@ internal sealed record CommandLine
     private static bool IsFlag(string name) =>
         name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness";
 
-    private static IPEndPoint ParsePage(string text) =>
+    private static IPEndPoint ParsePageEndpoint(string text) =>
         NodeAddress.TryParseEndPoint(text, out var at) && at.Port != 0 ? at : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
 
-    private static LogFormat ParseFormat(string text) => text switch
+    private static LogFormat ParseLogFormat(string text) => text switch
     {
         "text" => Infrastructure.LogFormat.Text,
         "json" => Infrastructure.LogFormat.Json,
@@ -179,7 +179,7 @@ internal sealed record CommandLine
         _ => throw UsageError($"--log-format {Printable.Quote(text)} is invalid; expected text, json or systemd"),
     };
 
-    private static LogLevel ParseLevel(string text) => text switch
+    private static LogLevel ParseLogLevel(string text) => text switch
     {
         "error" => LogLevel.Error,
         "warning" => LogLevel.Warning,
@@ -189,11 +189,11 @@ internal sealed record CommandLine
         _ => throw UsageError($"--log-level {Printable.Quote(text)} is invalid; expected error, warning, information, debug or trace"),
     };
 
-    private static StartException UnknownOptionError(string name)
+    private static DaemonStartException UnknownOptionError(string name)
     {
-        var nearest = NearestKey.Find(name, Options);
+        var nearest = SpellingSuggester.FindClosest(name, KnownOptions);
         return UsageError($"unknown option {Printable.Quote(name)}{(nearest is null ? "" : $"; did you mean {nearest}?")}");
     }
 
-    private static StartException UsageError(string text) => new(ExitCode.Usage, $"membershipd: {text}. See membershipd --help.");
+    private static DaemonStartException UsageError(string text) => new(ExitCode.Usage, $"membershipd: {text}. See membershipd --help.");
 }

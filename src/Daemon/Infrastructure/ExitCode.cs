@@ -12,7 +12,7 @@ internal static class ExitCode
     public const int Usage = 64;
 
     /// <summary>The state directory is in use, belongs to another node or cannot be parsed.</summary>
-    public const int BadState = 65;
+    public const int BadStateDirectory = 65;
 
     /// <summary>An internal error, such as a violated invariant.</summary>
     public const int Internal = 70;
@@ -25,7 +25,7 @@ internal static class ExitCode
 }
 
 /// <summary>Thrown when the daemon cannot start. The message is written for the operator and includes the remedy.</summary>
-internal class StartException(int exitCode, string message) : Exception(message)
+internal class DaemonStartException(int exitCode, string message) : Exception(message)
 {
     /// <summary>The process exit code, one of the <see cref="Infrastructure.ExitCode"/> constants.</summary>
     public int ExitCode { get; } = exitCode;

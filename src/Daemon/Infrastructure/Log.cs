@@ -6,13 +6,13 @@ namespace Membership.Daemon.Infrastructure;
 internal static partial class Log
 {
     [LoggerMessage(EventId = 1000, Level = LogLevel.Information, Message = "node {Self}: {View}")]
-    public static partial void View(ILogger logger, string self, string view);
+    public static partial void ViewInstalled(ILogger logger, string self, string view);
 
     [LoggerMessage(EventId = 1001, Level = LogLevel.Debug, Message = "node {Self}: {What}")]
     public static partial void RingStep(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "node {Self}: {What}; forming a new ring")]
-    public static partial void Gathering(ILogger logger, string self, string what);
+    public static partial void FormingNewRing(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1003, Level = LogLevel.Warning, Message =
         "node {Self}: {What}; forming a new ring. If this repeats, check the links (mbr link list) and the load on the nodes, then raise timing.token")]
@@ -20,7 +20,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 1004, Level = LogLevel.Warning, Message =
         "node {Self}: {What}; the packet was dropped. If this repeats, compare the versions of both daemons (mbr node list) and report a bug")]
-    public static partial void Malformed(ILogger logger, string self, string what);
+    public static partial void MalformedPacketDropped(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message =
         "node {Self}: {What}; that node is flapping (it repeatedly dropped out within seconds of joining). Check its links, its load and its log")]
@@ -28,7 +28,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 1006, Level = LogLevel.Warning, Message =
         "node {Self}: {What}. Find out what stalled the process (high load, swapping, a paused virtual machine), then raise timing.token above the longest stall")]
-    public static partial void Stalled(ILogger logger, string self, string what);
+    public static partial void ProcessStalled(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1007, Level = LogLevel.Warning, Message =
         "node {Self}: {What}; the other nodes continue without it. Check that large UDP packets reach it (mbr link list shows the path MTU)")]
@@ -48,7 +48,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 1014, Level = LogLevel.Error, Message =
         "node {Self}: {What}; that node cannot join. Use identical configuration files (mbr config show --effective prints the digest) and compatible versions, then restart the node that you corrected")]
-    public static partial void Incompatible(ILogger logger, string self, string what);
+    public static partial void IncompatiblePeer(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1015, Level = LogLevel.Error, Message =
         "node {Self}: {What}, although another incarnation had replaced it: two hosts are alternately acting as the same node. Stop one of them; a cloned host needs its own node name, id and addresses")]
@@ -66,34 +66,34 @@ internal static partial class Log
     public static partial void SmallSocketBuffer(ILogger logger, string self, string link, int gotBytes, int askedBytes);
 
     [LoggerMessage(EventId = 1023, Level = LogLevel.Information, Message = "node {Self}: UDP segmentation offload is not available on link {Link} (errno {Errno}); the link works, but needs more system calls")]
-    public static partial void NoSegmentation(ILogger logger, string self, string link, int errno);
+    public static partial void UdpSegmentationUnavailable(ILogger logger, string self, string link, int errno);
 
     [LoggerMessage(EventId = 1024, Level = LogLevel.Warning, Message =
         "node {Self}: fast crash detection (tripwires) is off on link {Link}: cannot listen on {Address} (errno {Errno}), so crashes are detected only by timeout. Find the process that uses the TCP port: ss -ltnp")]
-    public static partial void NoTripwires(ILogger logger, string self, string link, string address, int errno);
+    public static partial void TripwiresUnavailable(ILogger logger, string self, string link, string address, int errno);
 
     [LoggerMessage(EventId = 1025, Level = LogLevel.Warning, Message = "node {Self}: faults injected at a client's request: {Faults}")]
     public static partial void FaultsInjected(ILogger logger, string self, string faults);
 
     [LoggerMessage(EventId = 1026, Level = LogLevel.Warning, Message = "node {Self}: frozen for {DurationMs} ms at a client's request")]
-    public static partial void Frozen(ILogger logger, string self, long durationMs);
+    public static partial void FrozenByFaultInjection(ILogger logger, string self, long durationMs);
 
     [LoggerMessage(EventId = 1027, Level = LogLevel.Information, Message = "node {Self}: the ring thread runs with nice value {Nice}, a higher priority than the daemon's other threads")]
-    public static partial void RingPriority(ILogger logger, string self, int nice);
+    public static partial void RingThreadPrioritySet(ILogger logger, string self, int nice);
 
     [LoggerMessage(EventId = 1028, Level = LogLevel.Warning, Message =
         "node {Self}: the ring thread runs with nice value {Nice} because its priority cannot be raised (errno {Errno}); under high load this node may be declared failed. Give the daemon CAP_SYS_NICE or LimitNICE=-15")]
-    public static partial void NoRingPriority(ILogger logger, string self, int nice, int errno);
+    public static partial void RingThreadPriorityNotSet(ILogger logger, string self, int nice, int errno);
 
     [LoggerMessage(EventId = 1029, Level = LogLevel.Warning, Message =
         "node {Self}: {Input} kept the ring thread busy for {ProcessorMs} ms. This delays the token for all nodes, and after {LinkDownMs} ms they declare this node failed. Send smaller requests, or raise timing.link_down")]
-    public static partial void SlowInput(ILogger logger, string self, string input, long processorMs, long linkDownMs);
+    public static partial void RingThreadBusyTooLong(ILogger logger, string self, string input, long processorMs, long linkDownMs);
 
     [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message = "node {Self}: {Lost} log lines were suppressed because there were more than {Max} in one second")]
     public static partial void LinesSuppressed(ILogger logger, string self, long lost, int max);
 
     [LoggerMessage(EventId = 1099, Level = LogLevel.Information, Message = "node {Self}: {What} (x {Count} in {Seconds} s)")]
-    public static partial void Repeated(ILogger logger, string self, string what, long count, int seconds);
+    public static partial void LineRepeated(ILogger logger, string self, string what, long count, int seconds);
 
     [LoggerMessage(EventId = 6000, Level = LogLevel.Information, Message =
         "membershipd {Version} of cluster {Cluster} starting as node {Node} ({NodeId}), incarnation {Boot}, timing {Profile}, seed {Seed}, configuration {Config} (digest {Digest})")]
@@ -103,10 +103,10 @@ internal static partial class Log
     public static partial void Ready(ILogger logger, long elapsedMs, string node, string socket);
 
     [LoggerMessage(EventId = 6002, Level = LogLevel.Information, Message = "{Signal}: node {Node} is leaving the cluster")]
-    public static partial void Leaving(ILogger logger, string signal, string node);
+    public static partial void LeavingCluster(ILogger logger, string signal, string node);
 
     [LoggerMessage(EventId = 6003, Level = LogLevel.Information, Message = "node {Node} left the cluster after {ElapsedMs} ms")]
-    public static partial void HasLeft(ILogger logger, string node, long elapsedMs);
+    public static partial void LeftCluster(ILogger logger, string node, long elapsedMs);
 
     [LoggerMessage(EventId = 6056, Level = LogLevel.Warning, Message =
         "node {Node} is leaving although its resources did not stop in time; its keeper will kill them when the lease expires, and other nodes will then start them")]
@@ -117,7 +117,7 @@ internal static partial class Log
     public static partial void LeaveTimedOut(ILogger logger, string node, long limitMs);
 
     [LoggerMessage(EventId = 6005, Level = LogLevel.Critical, Message = "node {Node} is stopping with exit code {Code}: {Why}")]
-    public static partial void RingEnded(ILogger logger, string node, int code, string why);
+    public static partial void RingThreadEnded(ILogger logger, string node, int code, string why);
 
     [LoggerMessage(EventId = 6006, Level = LogLevel.Warning, Message =
         "node {Node}: aborting {Count} Multicast calls whose clients did not read their receipts within {LimitMs} ms; to learn whether a message without a receipt was delivered, check the deliveries on another member")]
@@ -159,7 +159,7 @@ internal static partial class Log
     public static partial void ConfigurationReloadFailed(ILogger logger, string mistake);
 
     [LoggerMessage(EventId = 6013, Level = LogLevel.Warning, Message = "state directory {Directory}: {Warning}")]
-    public static partial void StateWarning(ILogger logger, string directory, string warning);
+    public static partial void StateDirectoryWarning(ILogger logger, string directory, string warning);
 
     [LoggerMessage(EventId = 6014, Level = LogLevel.Warning, Message = "clients may inject faults into this daemon (--allow-fault-injection). Never use this option in production")]
     public static partial void FaultInjectionAllowed(ILogger logger);
@@ -185,7 +185,7 @@ internal static partial class Log
     public static partial void CollectorReached(ILogger logger, Uri collector);
 
     [LoggerMessage(EventId = 6016, Level = LogLevel.Error, Message = "cannot send {State} to the service manager: {Why}. NOTIFY_SOCKET is {Socket}")]
-    public static partial void NotifyFailed(ILogger logger, string state, string why, string socket);
+    public static partial void SystemdNotifyFailed(ILogger logger, string state, string why, string socket);
 
     [LoggerMessage(EventId = 6017, Level = LogLevel.Error, Message = "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. Check for high load, swapping or an attached debugger")]
     public static partial void RingThreadUnresponsive(ILogger logger, long ageMs);

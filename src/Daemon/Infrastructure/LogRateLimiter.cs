@@ -10,12 +10,12 @@ internal sealed class LogRateLimiter(TimeProvider time)
     /// <summary>The maximum number of distinct lines tracked. Further lines are rate-limited but not merged.</summary>
     public const int MaxTrackedLines = 256;
 
-    private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RepeatWindow = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, (long Since, long Count)> _repeats = new(StringComparer.Ordinal);
     private long _secondStart;
-    private int _written;
-    private long _dropped;
+    private int _linesWrittenThisSecond;
+    private long _droppedLineCount;
 
     /// <summary>A summary of the repetitions of one log line.</summary>
     public readonly record struct RepeatSummary(string What, long Count, int Seconds);
@@ -24,18 +24,18 @@ internal sealed class LogRateLimiter(TimeProvider time)
     public bool ShouldLog(string what)
     {
         var now = time.GetTimestamp();
-        if (_repeats.TryGetValue(what, out var repeat) && time.GetElapsedTime(repeat.Since, now) < Window)
+        if (_repeats.TryGetValue(what, out var repeat) && time.GetElapsedTime(repeat.Since, now) < RepeatWindow)
         {
             _repeats[what] = (repeat.Since, repeat.Count + 1);
             return false;
         }
-        if (time.GetElapsedTime(_secondStart, now) >= TimeSpan.FromSeconds(1)) (_secondStart, _written) = (now, 0);
-        if (_written >= LinesPerSecondMax)
+        if (time.GetElapsedTime(_secondStart, now) >= TimeSpan.FromSeconds(1)) (_secondStart, _linesWrittenThisSecond) = (now, 0);
+        if (_linesWrittenThisSecond >= LinesPerSecondMax)
         {
-            _dropped++;
+            _droppedLineCount++;
             return false;
         }
-        _written++;
+        _linesWrittenThisSecond++;
         if (_repeats.Count < MaxTrackedLines) _repeats[what] = (now, 0);
         return true;
     }
@@ -44,23 +44,23 @@ internal sealed class LogRateLimiter(TimeProvider time)
     public IReadOnlyList<RepeatSummary> TakeDueSummaries()
     {
         var now = time.GetTimestamp();
-        return Take(repeat => time.GetElapsedTime(repeat.Since, now) >= Window);
+        return TakeSummaries(repeat => time.GetElapsedTime(repeat.Since, now) >= RepeatWindow);
     }
 
     /// <summary>Removes and returns all pending summaries. Used at shutdown.</summary>
-    public IReadOnlyList<RepeatSummary> TakeAllSummaries() => Take(_ => true);
+    public IReadOnlyList<RepeatSummary> TakeAllSummaries() => TakeSummaries(_ => true);
 
     /// <summary>Returns the number of lines dropped since the last call.</summary>
-    public long TakeDroppedCount() => Interlocked.Exchange(ref _dropped, 0);
+    public long TakeDroppedCount() => Interlocked.Exchange(ref _droppedLineCount, 0);
 
-    private List<RepeatSummary> Take(Func<(long Since, long Count), bool> isDue)
+    private List<RepeatSummary> TakeSummaries(Func<(long Since, long Count), bool> isDue)
     {
         List<RepeatSummary> summaries = [];
         foreach (var (what, repeat) in _repeats.ToArray())
         {
             if (!isDue(repeat)) continue;
             _repeats.Remove(what);
-            if (repeat.Count > 0) summaries.Add(new RepeatSummary(what, repeat.Count, (int)Window.TotalSeconds));
+            if (repeat.Count > 0) summaries.Add(new RepeatSummary(what, repeat.Count, (int)RepeatWindow.TotalSeconds));
         }
         return summaries;
     }

@@ -11,7 +11,7 @@ internal static class LogSetup
     private const int QueuedLinesMax = 4096;
 
     /// <summary>Creates a logger factory with the given format and minimum level.</summary>
-    public static ILoggerFactory Create(LogFormat format, LogLevel level) => LoggerFactory.Create(logging =>
+    public static ILoggerFactory CreateLoggerFactory(LogFormat format, LogLevel level) => LoggerFactory.Create(logging =>
     {
         AddFilters(logging, level);
         switch (format)
@@ -55,7 +55,7 @@ internal static class LogSetup
     }
 
     /// <summary>The default log format: systemd if standard error is connected to the journal, otherwise text.</summary>
-    public static LogFormat Default => IsJournal(Environment.GetEnvironmentVariable("JOURNAL_STREAM"), new FileInfo("/proc/self/fd/2").LinkTarget) ? LogFormat.Systemd : LogFormat.Text;
+    public static LogFormat DefaultFormat => IsJournal(Environment.GetEnvironmentVariable("JOURNAL_STREAM"), new FileInfo("/proc/self/fd/2").LinkTarget) ? LogFormat.Systemd : LogFormat.Text;
 
     /// <summary>Checks whether standard error is the journal, as described in systemd.exec(5). JOURNAL_STREAM alone is not proof, because child processes inherit it even if their output is redirected.</summary>
     /// <param name="variable">The value of JOURNAL_STREAM: device and inode, separated by a colon.</param>

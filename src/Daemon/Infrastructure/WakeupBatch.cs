@@ -10,8 +10,8 @@ internal sealed class WakeupBatch
 
     private readonly List<BatchSignal> _deferred = [];
 
-    /// <summary>Wakes the signal's waiters, either immediately or in the next <see cref="Flush"/>.</summary>
-    public void Raise(BatchSignal signal)
+    /// <summary>Wakes the signal's waiters, either immediately or in the next <see cref="WakeDeferred"/>.</summary>
+    public void RaiseOrDefer(BatchSignal signal)
     {
         if (signal.CanRunInline is null) signal.Raise();
         else if (!signal.IsQueued)
@@ -22,7 +22,7 @@ internal sealed class WakeupBatch
     }
 
     /// <summary>Wakes the deferred waiters. Call this after all of the iteration's events have been published.</summary>
-    public void Flush()
+    public void WakeDeferred()
     {
         for (var i = 0; i < _deferred.Count; i++)
         {

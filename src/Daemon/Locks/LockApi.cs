@@ -25,10 +25,10 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private static readonly TimeSpan ProcessExitTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ProcessPollInterval = TimeSpan.FromMilliseconds(2);
 
-    private readonly StreamLimiter _clientGate = new(ClientsMax, "locks are held by");
+    private readonly StreamLimiter _clientLimiter = new(ClientsMax, "locks are held by");
     private readonly RingHost _host;
     private readonly LockEventRouter _router;
-    private readonly SessionNames _names;
+    private readonly LockSessionNameSigner _sessionNames;
     private readonly TimeProvider _time;
     private readonly UnaryLockService _unary;
     private readonly IFastPathProvider? _fastPaths;
@@ -38,31 +38,31 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     /// <param name="names">Issues and verifies session names.</param>
     /// <param name="time">The clock used while waiting for a client process to exit.</param>
     /// <param name="fastPaths">The fast-path sockets for local clients; null if they are not available.</param>
-    public LockApi(RingHost host, LockEventRouter router, SessionNames names, TimeProvider time, IFastPathProvider? fastPaths = null)
+    public LockApi(RingHost host, LockEventRouter router, LockSessionNameSigner names, TimeProvider time, IFastPathProvider? fastPaths = null)
     {
-        (_host, _router, _names, _time, _fastPaths) = (host, router, names, time, fastPaths);
-        _unary = new UnaryLockService(host, router, names, _clientGate, time);
+        (_host, _router, _sessionNames, _time, _fastPaths) = (host, router, names, time, fastPaths);
+        _unary = new UnaryLockService(host, router, names, _clientLimiter, time);
     }
 
     public override async Task Hold(IAsyncStreamReader<Proto.HoldRequest> requestStream, IServerStreamWriter<Proto.HoldResponse> responseStream, ServerCallContext context)
     {
-        using var open = _clientGate.Enter();
+        using var open = _clientLimiter.AdmitStream();
         using var fastPath = _fastPaths?.CreateOffer(context.GetUnixPeer());
         var client = new StreamingLockClient();
-        var id = await _host.InvokeAsync(loop => Open(loop, client), CancellationToken.None).WithStoppedAsRpcError();
+        var id = await _host.InvokeAsync(loop => OpenSession(loop, client), CancellationToken.None).WithStoppedAsRpcError();
         var session = id.Number;
-        client.Send(new Proto.HoldResponse { Opened = new Proto.LockOpened { Session = _names.Issue(id), Lane = fastPath?.Ticket ?? ByteString.Empty } });
+        client.Send(new Proto.HoldResponse { Opened = new Proto.LockOpened { Session = _sessionNames.Issue(id), Lane = fastPath?.Ticket ?? ByteString.Empty } });
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var reading = ReadAsync(session, client, requestStream, fastPath, ends.Token).WithStoppedAsRpcError();
+        var reading = ReadRequestsAsync(session, client, requestStream, fastPath, ends.Token).WithStoppedAsRpcError();
         var isClosedCleanly = false;
         var exitTimeout = ProcessExitTimeout;
         try
         {
-            var writing = client.WriteAllAsync(responseStream, context.CancellationToken);
+            var writing = client.WriteResponsesAsync(responseStream, context.CancellationToken);
             writing.LogOnFailure("writing to a lock session");
             await await Task.WhenAny(reading, writing);
             isClosedCleanly = reading.IsCompletedSuccessfully;
-            if (client.EndReason is { } reason) throw LockErrors.Lost(reason);
+            if (client.EndReason is { } reason) throw LockErrors.LocksLost(reason);
         }
         catch (Exception failure) when (IsEndedByDaemon(failure, context))
         {
@@ -71,7 +71,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
         finally
         {
-            _router.Remove(session);
+            _router.RemoveClient(session);
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (isClosedCleanly || await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout))
@@ -81,13 +81,13 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
 
     public override async Task<Proto.TryLockResponse> TryLock(Proto.TryLockRequest request, ServerCallContext context)
     {
-        var response = await _unary.TryAsync(request, context.CancellationToken);
+        var response = await _unary.TryLockAsync(request, context.CancellationToken);
         if (response.Granted is not null)
             context.OnUnanswered(() => _unary.ReleaseUndeliveredAsync(response).LogOnFailure("releasing a lock whose grant was not delivered"));
         return response;
     }
 
-    public override Task<Proto.ExtendLocksResponse> ExtendLocks(Proto.ExtendLocksRequest request, ServerCallContext context) => _unary.ExtendAsync(request, context.CancellationToken);
+    public override Task<Proto.ExtendLocksResponse> ExtendLocks(Proto.ExtendLocksRequest request, ServerCallContext context) => _unary.ExtendLeaseAsync(request, context.CancellationToken);
 
     public override async Task<Proto.UnlockResponse> Unlock(Proto.UnlockRequest request, ServerCallContext context)
     {
@@ -96,12 +96,12 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     }
 
     public override Task<Proto.ListLocksResponse> ListLocks(Proto.ListLocksRequest request, ServerCallContext context) =>
-        _host.QueryAsync(ring => LockRequestHandler.List(ring.Node, request), context.CancellationToken).WithStoppedAsRpcError();
+        _host.QueryAsync(ring => LockRequestHandler.ListLocks(ring.Node, request), context.CancellationToken).WithStoppedAsRpcError();
 
     public override async Task<Proto.RevokeLocksResponse> RevokeLocks(Proto.RevokeLocksRequest request, ServerCallContext context)
     {
-        var isAccepted = await _host.InvokeAsync(loop => Revoke(loop, request), context.CancellationToken).WithStoppedAsRpcError();
-        return isAccepted ? new Proto.RevokeLocksResponse() : throw LockErrors.TooManyInFlight();
+        var isAccepted = await _host.InvokeAsync(loop => RevokeClientLocks(loop, request), context.CancellationToken).WithStoppedAsRpcError();
+        return isAccepted ? new Proto.RevokeLocksResponse() : throw LockErrors.TooManyRequestsInFlight();
     }
 
     /// <summary>
@@ -114,28 +114,28 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         _ => !context.CancellationToken.IsCancellationRequested,
     };
 
-    private static bool Revoke(RingLoop loop, Proto.RevokeLocksRequest request)
+    private static bool RevokeClientLocks(RingLoop loop, Proto.RevokeLocksRequest request)
     {
         var entry = loop.Node.Locks.Entries.FirstOrDefault(line => line.Session.Node.Value == request.Node && line.Session.Number == request.Session);
         if (entry.Name is null) throw RichError.Of(StatusCode.NotFound, "LOCKS_NOT_FOUND", $"session {request.Session} on node {request.Node} does not hold or wait for any lock").ToException();
         return loop.Node.RevokeLocks(loop.Now, entry.Session, loop);
     }
 
-    private SessionId Open(RingLoop loop, StreamingLockClient client)
+    private SessionId OpenSession(RingLoop loop, StreamingLockClient client)
     {
         var session = loop.Node.OpenLocks(loop.Now, loop);
-        _router.Add(session, client);
-        return loop.Node.Locks.IdOf(session);
+        _router.AddClient(session, client);
+        return loop.Node.Locks.GetSessionId(session);
     }
 
-    private async Task ReadAsync(uint session, StreamingLockClient client, IAsyncStreamReader<Proto.HoldRequest> requests, FastPathOffer? offer, CancellationToken cancellationToken)
+    private async Task ReadRequestsAsync(uint session, StreamingLockClient client, IAsyncStreamReader<Proto.HoldRequest> requests, FastPathOffer? offer, CancellationToken cancellationToken)
     {
-        var inbox = new LockInbox(_host, session, client);
+        var inbox = new LockRequestQueue(_host, session, client);
         FastPathConnection<Proto.HoldRequest>? fastPath = null;
         var next = requests.MoveNext(cancellationToken);
         if (offer is not null && await Task.WhenAny(next, offer.Accepted) != next)
         {
-            requests = fastPath = await offer.OpenAsync(StreamingLockClient.Requests);
+            requests = fastPath = await offer.OpenAsync(StreamingLockClient.RequestFormat);
             client.SwitchToFastPath(fastPath);
             next = requests.MoveNext(cancellationToken);
         }
@@ -144,22 +144,22 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
             var request = requests.Current;
-            if (request.Resume is { } resume) await ResumeAsync(session, client, resume);
-            else if (LockRequests.Validate(request) is { } error) client.Refuse(LockRequests.RequestNumberOf(request), Proto.LockRefusal.Invalid, error);
+            if (request.Resume is { } resume) await ResumeSessionAsync(session, client, resume);
+            else if (LockRequests.Validate(request) is { } error) client.RejectRequest(LockRequests.RequestNumberOf(request), Proto.LockRefusal.Invalid, error);
             else await inbox.AddAsync(request, cancellationToken);
         }
 
-        if (fastPath is { IsComplete: false }) throw new RpcException(Status.DefaultCancelled);   // not a clean close: the client may still be using its locks
+        if (fastPath is { HasClientCompletedStream: false }) throw new RpcException(Status.DefaultCancelled);   // not a clean close: the client may still be using its locks
     }
 
-    private async Task ResumeAsync(uint session, StreamingLockClient client, Proto.LockResume resume)
+    private async Task ResumeSessionAsync(uint session, StreamingLockClient client, Proto.LockResume resume)
     {
-        var former = _names.Verify(resume.Session) ?? throw LockErrors.UnknownSession();
-        if (!await _host.InvokeAsync(Resume, CancellationToken.None).WithStoppedAsRpcError()) throw LockErrors.TooManyInFlight();
+        var former = _sessionNames.Verify(resume.Session) ?? throw LockErrors.UnknownSession();
+        if (!await _host.InvokeAsync(Resume, CancellationToken.None).WithStoppedAsRpcError()) throw LockErrors.TooManyRequestsInFlight();
 
         bool Resume(RingLoop loop)
         {
-            client.ExpectResponsesFor(loop.Node.Locks.CountOf(former));
+            client.UpdatePeakLockCount(loop.Node.Locks.CountSessionLocks(former));
             return loop.Node.ResumeLocks(loop.Now, session, former, loop);
         }
     }

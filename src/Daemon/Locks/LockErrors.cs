@@ -8,10 +8,10 @@ namespace Membership.Daemon.Locks;
 internal static class LockErrors
 {
     /// <summary>Creates the error for a client that has lost all its locks.</summary>
-    public static RpcException Lost(string reason) => RichError.Of(StatusCode.Aborted, "LOCKS_LOST", reason).ToException();
+    public static RpcException LocksLost(string reason) => RichError.Of(StatusCode.Aborted, "LOCKS_LOST", reason).ToException();
 
     /// <summary>Creates the error for a valid request that was rejected because too many are in flight. The client may retry.</summary>
-    public static RpcException TooManyInFlight() => RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", LockRequestHandler.TooManyInFlightMessage).ToException();
+    public static RpcException TooManyRequestsInFlight() => RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", LockRequestHandler.TooManyInFlightMessage).ToException();
 
     /// <summary>Creates the error for a session name that no daemon of this cluster issued.</summary>
     public static RpcException UnknownSession() => RichError.Of(StatusCode.InvalidArgument, "LOCK_SESSION_UNKNOWN", "unknown session name: it was not issued by a daemon of this cluster").ToException();

@@ -11,20 +11,20 @@ internal sealed class LockEventRouter
     private readonly ConcurrentDictionary<uint, LockClientSession> _clients = new();
 
     /// <summary>Registers a client to receive the events of its session. Called on the ring thread.</summary>
-    public void Add(uint session, LockClientSession client) => _clients[session] = client;
+    public void AddClient(uint session, LockClientSession client) => _clients[session] = client;
 
     /// <summary>Unregisters a client that has disconnected.</summary>
-    public void Remove(uint session)
+    public void RemoveClient(uint session)
     {
-        if (_clients.TryRemove(session, out var client)) client.Detach();
+        if (_clients.TryRemove(session, out var client)) client.MarkDetached();
     }
 
     /// <summary>Delivers a lock event to its client. Called on the ring thread.</summary>
-    public void Notify(in LockEvent lockEvent, WakeupBatch wakes)
+    public void NotifyClient(in LockEvent lockEvent, WakeupBatch wakes)
     {
         if (!_clients.TryGetValue(lockEvent.Session.Number, out var client)) return;
         client.Send(lockEvent);
-        wakes.Raise(client.ResponsesReady);
+        wakes.RaiseOrDefer(client.ResponsesReady);
     }
 
     /// <summary>Notifies the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.</summary>

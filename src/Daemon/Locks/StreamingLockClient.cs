@@ -16,22 +16,22 @@ internal sealed class StreamingLockClient : LockClientSession
     private static readonly MessageParser Parser = KnownFields.ParserOf(new HoldRequest());
 
     /// <summary>Parses requests from a fast-path socket. All requests except Resume are cheap to handle, because they are only queued for the ring thread.</summary>
-    public static readonly FastPathRequestFormat<HoldRequest> Requests = new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
+    public static readonly FastPathRequestFormat<HoldRequest> RequestFormat = new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
 
     /// <summary>The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease expires.</summary>
-    private const int ResponsesMax = 65536;
+    private const int QueuedResponsesMax = 65536;
 
     /// <summary>The additional responses allowed for each lock of the session. One turn of the ring thread may both grant a lock and report a waiter.</summary>
-    private const int ResponsesPerLock = 2;
+    private const int ExtraResponsesPerLock = 2;
 
     /// <summary>The maximum number of queued responses that the ring thread writes inline.</summary>
     private const int InlineResponsesMax = 4;
 
-    private const int LengthBytes = 4;
+    private const int LengthPrefixBytes = 4;
     private const int WriteBytes = FastPathOffer.RingThreadIoBytesMax;
 
     private readonly ConcurrentQueue<HoldResponse> _responses = new();
-    private byte[] _bytes = new byte[256];
+    private byte[] _encodeBuffer = new byte[256];
     private volatile FastPathConnection<HoldRequest>? _fastPath;
     private volatile bool _hasEnded;
 
@@ -44,13 +44,13 @@ internal sealed class StreamingLockClient : LockClientSession
 
     /// <summary>Writes queued responses to the client until the session ends.</summary>
     /// <exception cref="RpcException">The client has disconnected.</exception>
-    public async Task WriteAllAsync(IServerStreamWriter<HoldResponse> stream, CancellationToken cancellationToken)
+    public async Task WriteResponsesAsync(IServerStreamWriter<HoldResponse> stream, CancellationToken cancellationToken)
     {
         try
         {
             for (var hasWritten = false; ;)   // hasWritten is reset after each wait
             {
-                var armed = ResponsesReady.Arm();
+                var armed = ResponsesReady.WaitForNextRaise();
                 var hasEnded = _hasEnded;
                 if (_responses.IsEmpty)
                 {
@@ -62,7 +62,7 @@ internal sealed class StreamingLockClient : LockClientSession
 
                 if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // do at most one write on the ring thread
                 hasWritten = true;
-                if (_fastPath is { } fastPath) await fastPath.WriteAsync(Encode(), cancellationToken);
+                if (_fastPath is { } fastPath) await fastPath.WriteAsync(EncodeQueuedResponses(), cancellationToken);
                 else if (_responses.TryDequeue(out var response)) await stream.WriteAsync(response, cancellationToken);
             }
         }
@@ -76,25 +76,25 @@ internal sealed class StreamingLockClient : LockClientSession
     {
         if (_hasEnded) return;
         _responses.Enqueue(response);
-        var limit = ResponsesMax + (ResponsesPerLock * PeakLockCount);
+        var limit = QueuedResponsesMax + (ExtraResponsesPerLock * PeakLockCount);
         if (_responses.Count > limit) Close($"this client is not reading its responses: {limit} responses are queued");
     }
 
     protected override void OnEnd(string reason) => _hasEnded = true;
 
     // Encodes as many responses as fit, each with a length prefix. Returns the memory instead of a length, because the buffer may have been replaced.
-    private ReadOnlyMemory<byte> Encode()
+    private ReadOnlyMemory<byte> EncodeQueuedResponses()
     {
         var length = 0;
         while (length < WriteBytes && _responses.TryDequeue(out var response))
         {
             var size = response.CalculateSize();
-            if (_bytes.Length < length + LengthBytes + size) Array.Resize(ref _bytes, Math.Max(length + LengthBytes + size, 2 * _bytes.Length));
-            BinaryPrimitives.WriteInt32LittleEndian(_bytes.AsSpan(length), size);
-            response.WriteTo(_bytes.AsSpan(length + LengthBytes, size));
-            length += LengthBytes + size;
+            if (_encodeBuffer.Length < length + LengthPrefixBytes + size) Array.Resize(ref _encodeBuffer, Math.Max(length + LengthPrefixBytes + size, 2 * _encodeBuffer.Length));
+            BinaryPrimitives.WriteInt32LittleEndian(_encodeBuffer.AsSpan(length), size);
+            response.WriteTo(_encodeBuffer.AsSpan(length + LengthPrefixBytes, size));
+            length += LengthPrefixBytes + size;
         }
 
-        return _bytes.AsMemory(0, length);
+        return _encodeBuffer.AsMemory(0, length);
     }
 }

@@ -15,14 +15,14 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
     private const int EarlyReleasesMax = 1024;
 
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<HoldResponse>> _requests = new();
-    private readonly TaskCompletionSource _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _migrationCompleted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<ulong> _earlyReleases = [];
     private readonly Queue<ulong> _earlyReleaseOrder = new();   // oldest first, for eviction
-    private ulong _lastRequest;
+    private ulong _lastRequestNumber;
     private int _heldCount;
 
     /// <summary>The number of the client's session at this daemon.</summary>
-    public uint Session { get; set; }
+    public uint SessionNumber { get; set; }
 
     /// <summary>The session name that was given to the client.</summary>
     public string Name { get; set; } = "";
@@ -31,10 +31,10 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
     public string? FormerName { get; init; }
 
     /// <summary>The client's slot in this daemon's limit on lock clients. Disposing it frees the slot.</summary>
-    public required IDisposable Slot { get; init; }
+    public required IDisposable ClientLimitSlot { get; init; }
 
     /// <summary>Completes when the session has received its locks from its previous node, or has lost them.</summary>
-    public Task Resumed => _resumed.Task;
+    public Task MigrationCompleted => _migrationCompleted.Task;
 
     /// <summary>True if the client has released all its locks by closing the session. Accessed only on the ring thread.</summary>
     public bool IsClosed { get; set; }
@@ -62,12 +62,12 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
         var response = new TaskCompletionSource<HoldResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
         var request = requestedNumber;
         if (requestedNumber > 0 && !_requests.TryAdd(requestedNumber, response)) throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", $"this session already has a lock with request number {requestedNumber}").ToException();
-        while (requestedNumber == 0 && !_requests.TryAdd(request = Interlocked.Increment(ref _lastRequest), response))
+        while (requestedNumber == 0 && !_requests.TryAdd(request = Interlocked.Increment(ref _lastRequestNumber), response))
         {
             // The client has already used this number itself; try the next one.
         }
 
-        if (EndReason is { } reason) response.TrySetException(LockErrors.Lost(reason));   // the session ended concurrently
+        if (EndReason is { } reason) response.TrySetException(LockErrors.LocksLost(reason));   // the session ended concurrently
         return (request, response.Task);
     }
 
@@ -96,22 +96,22 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
         {
             case HoldResponse.MessageOneofCase.Granted:
                 // Locks taken over from another node have no pending request here.
-                if (response.Granted.Request > _lastRequest) _lastRequest = response.Granted.Request;
+                if (response.Granted.Request > _lastRequestNumber) _lastRequestNumber = response.Granted.Request;
                 var given = _requests.GetOrAdd(response.Granted.Request, static _ => new TaskCompletionSource<HoldResponse>(TaskCreationOptions.RunContinuationsAsynchronously));
                 if (given.TrySetResult(response)) Interlocked.Increment(ref _heldCount);
                 break;
             case HoldResponse.MessageOneofCase.Refused:
                 if (_requests.TryGetValue(response.Refused.Request, out var pending)) pending.TrySetResult(response);
                 break;
-            case HoldResponse.MessageOneofCase.Resumed: _resumed.TrySetResult(); break;
+            case HoldResponse.MessageOneofCase.Resumed: _migrationCompleted.TrySetResult(); break;
             default: break;   // a unary client caches no locks and renews through its own calls
         }
     }
 
     protected override void OnEnd(string reason)
     {
-        foreach (var pending in _requests.Values) pending.TrySetException(LockErrors.Lost(reason));
-        _resumed.TrySetResult();
+        foreach (var pending in _requests.Values) pending.TrySetException(LockErrors.LocksLost(reason));
+        _migrationCompleted.TrySetResult();
         onEnd(this);
     }
 

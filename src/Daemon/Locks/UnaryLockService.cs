@@ -15,7 +15,7 @@ namespace Membership.Daemon.Locks;
 /// <param name="names">Issues and verifies session names.</param>
 /// <param name="clientGate">Limits the number of lock clients.</param>
 /// <param name="time">The clock for timeouts.</param>
-internal sealed class UnaryLockService(RingHost host, LockEventRouter router, SessionNames names, StreamLimiter clientGate, TimeProvider time)
+internal sealed class UnaryLockService(RingHost host, LockEventRouter router, LockSessionNameSigner names, StreamLimiter clientGate, TimeProvider time)
 {
     /// <summary>The interval at which the daemon renews a session on the client's behalf while a call waits for its lock.</summary>
     private static readonly TimeSpan RenewInterval = TimeSpan.FromMilliseconds(50);
@@ -24,16 +24,16 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
 
     private readonly ConcurrentDictionary<string, Lazy<Task<UnaryLockClient>>> _migrations = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, UnaryLockClient> _sessions = new(StringComparer.Ordinal);
-    private readonly EmptySessions _emptySessions = new();
+    private readonly SessionsEndedWithoutLocks _emptySessions = new();
 
-    public async Task<Proto.TryLockResponse> TryAsync(Proto.TryLockRequest request, CancellationToken cancellationToken)
+    public async Task<Proto.TryLockResponse> TryLockAsync(Proto.TryLockRequest request, CancellationToken cancellationToken)
     {
         var acquire = new Proto.LockAcquire { Request = 1, Name = request.Name, Mode = request.Mode, Slots = request.Slots, NoWait = request.WaitMs == 0 };
         if (LockRequests.Validate(new Proto.HoldRequest { Acquire = acquire }) is { } error) throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", error).ToException();
         var (client, response, began) = await SubmitAcquireAsync(request.Session, request.Request, acquire);
         try
         {
-            var outcome = await WaitAsync(client, acquire.Request, response, TimeSpan.FromMilliseconds(request.WaitMs), cancellationToken);
+            var outcome = await WaitForLockResponseAsync(client, acquire.Request, response, TimeSpan.FromMilliseconds(request.WaitMs), cancellationToken);
             if (outcome?.Granted is { } granted)
             {
                 var (run, left) = await GetLeaseTimesAsync(client, acquire.Request, began, cancellationToken);
@@ -42,8 +42,8 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
 
             if (outcome is null) await ReleaseAsync(client, acquire.Request);
             client.RemoveRequest(acquire.Request);
-            if (request.Session.Length == 0) await CloseAsync(client, keepsName: true);   // a client that only polls must not leave sessions behind
-            var refused = outcome?.Refused ?? new Proto.LockRefused { Request = acquire.Request, Reason = Proto.LockRefusal.Busy, Message = DescribeNotFree(client, request.WaitMs) };
+            if (request.Session.Length == 0) await CloseSessionAsync(client, keepsName: true);   // a client that only polls must not leave sessions behind
+            var refused = outcome?.Refused ?? new Proto.LockRefused { Request = acquire.Request, Reason = Proto.LockRefusal.Busy, Message = DescribeLockUnavailable(client, request.WaitMs) };
             return new Proto.TryLockResponse { Session = client.Name, Request = acquire.Request, Refused = refused };
         }
         catch (OperationCanceledException)
@@ -53,24 +53,24 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
         }
     }
 
-    /// <summary>Releases a lock whose grant could not be delivered, because the caller of <see cref="TryAsync"/> has disconnected.</summary>
+    /// <summary>Releases a lock whose grant could not be delivered, because the caller of <see cref="TryLockAsync"/> has disconnected.</summary>
     public async Task ReleaseUndeliveredAsync(Proto.TryLockResponse undelivered)
     {
         if (_sessions.TryGetValue(undelivered.Session, out var client)) await ReleaseAsync(client, undelivered.Request);
     }
 
-    public async Task<Proto.ExtendLocksResponse> ExtendAsync(Proto.ExtendLocksRequest request, CancellationToken cancellationToken)
+    public async Task<Proto.ExtendLocksResponse> ExtendLeaseAsync(Proto.ExtendLocksRequest request, CancellationToken cancellationToken)
     {
-        var client = await FindAsync(request.Session);
+        var client = await FindOrMigrateSessionAsync(request.Session);
         var left = await host.InvokeAsync(loop => TryRenew(loop, client) ? client.LeaseExpiresAt - loop.Now : TimeSpan.Zero, cancellationToken).WithStoppedAsRpcError();
-        return left.TotalMilliseconds >= 1 ? new Proto.ExtendLocksResponse { Session = client.Name, RunMs = (uint)left.TotalMilliseconds } : throw LockErrors.Lost(client.EndReason ?? LocksLostMessage);
+        return left.TotalMilliseconds >= 1 ? new Proto.ExtendLocksResponse { Session = client.Name, RunMs = (uint)left.TotalMilliseconds } : throw LockErrors.LocksLost(client.EndReason ?? LocksLostMessage);
     }
 
     public async Task UnlockAsync(Proto.UnlockRequest request)
     {
-        var client = await FindAsync(request.Session);
+        var client = await FindOrMigrateSessionAsync(request.Session);
         if (request.Request > 0) await ReleaseAsync(client, request.Request);
-        else await CloseAsync(client, keepsName: false);
+        else await CloseSessionAsync(client, keepsName: false);
     }
 
     /// <summary>Renews the named session and submits the request to the total order. Opens a new session if none is named, or if the named one ended without holding locks.</summary>
@@ -78,27 +78,27 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
     {
         while (true)
         {
-            var client = session.Length == 0 ? await OpenAsync() : await FindAsync(session);
+            var client = session.Length == 0 ? await OpenSessionAsync() : await FindOrMigrateSessionAsync(session);
             (acquire.Request, var response) = client.RegisterRequest(number);
             var began = await host.InvokeAsync(
                 loop =>
                 {
                     if (!TryRenew(loop, client)) return (Instant?)null;
-                    if (number > 0 && client.WasReleasedEarly(number)) client.Refuse(number, Proto.LockRefusal.Invalid, $"lock {number} was released before its request arrived");
-                    else LockRequestHandler.HandleRequest(loop.Node, loop.Now, loop, client.Session, client, new Proto.HoldRequest { Acquire = acquire });
+                    if (number > 0 && client.WasReleasedEarly(number)) client.RejectRequest(number, Proto.LockRefusal.Invalid, $"lock {number} was released before its request arrived");
+                    else LockRequestHandler.HandleRequest(loop.Node, loop.Now, loop, client.SessionNumber, client, new Proto.HoldRequest { Acquire = acquire });
                     return loop.Now;
                 },
                 CancellationToken.None).WithStoppedAsRpcError();
             if (began is { } known) return (client, response, known);
             client.RemoveRequest(acquire.Request);
-            if (client.EndReason is null || client.HoldsAnyLock) throw LockErrors.Lost(client.EndReason ?? LocksLostMessage);
+            if (client.EndReason is null || client.HoldsAnyLock) throw LockErrors.LocksLost(client.EndReason ?? LocksLostMessage);
         }
     }
 
     /// <summary>Renews the client's session. Returns false if the session has ended.</summary>
     private static bool TryRenew(RingLoop loop, UnaryLockClient client)
     {
-        if (loop.Node.ExtendLocks(loop.Now, client.Session, loop) is not { } until) return false;
+        if (loop.Node.ExtendLocks(loop.Now, client.SessionNumber, loop) is not { } until) return false;
         client.RecordRenewal(loop.Now, until);
         return true;
     }
@@ -107,7 +107,7 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
     /// Waits for the response to a lock request, and returns null on timeout. A try-lock has no timeout and is answered once it is known whether the lock is free.
     /// A client without locks is renewed automatically while it waits. A client that holds other locks must renew them itself, because it may be frozen.
     /// </summary>
-    private async Task<Proto.HoldResponse?> WaitAsync(UnaryLockClient client, ulong request, Task<Proto.HoldResponse> response, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<Proto.HoldResponse?> WaitForLockResponseAsync(UnaryLockClient client, ulong request, Task<Proto.HoldResponse> response, TimeSpan limit, CancellationToken cancellationToken)
     {
         for (var began = time.GetTimestamp(); !response.IsCompleted;)
         {
@@ -131,29 +131,29 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
                 return client.IsClosed ? default : (client.LeaseExpiresAt - began, client.LeaseExpiresAt - loop.Now);
             },
             cancellationToken).WithStoppedAsRpcError();
-        return client.EndReason is null && left.TotalMilliseconds >= 1 ? ((uint)run.TotalMilliseconds, (uint)left.TotalMilliseconds) : throw LockErrors.Lost(client.EndReason ?? (client.IsClosed ? "another call of this client has released all its locks" : LocksLostMessage));
+        return client.EndReason is null && left.TotalMilliseconds >= 1 ? ((uint)run.TotalMilliseconds, (uint)left.TotalMilliseconds) : throw LockErrors.LocksLost(client.EndReason ?? (client.IsClosed ? "another call of this client has released all its locks" : LocksLostMessage));
     }
 
-    private static string DescribeNotFree(UnaryLockClient client, uint waitMs) =>
+    private static string DescribeLockUnavailable(UnaryLockClient client, uint waitMs) =>
         client.HoldsAnyLock ? "the lock was not free, and the session did not renew its other locks while waiting (call ExtendLocks)" : $"the lock was not free within {waitMs} ms";
 
     /// <summary>Releases a lock and drops its request in one step on the ring thread. With two steps, a grant could arrive in between and be held without anyone knowing.</summary>
     private Task ReleaseAsync(UnaryLockClient client, ulong request) => host.InvokeAsync(
         loop =>
         {
-            loop.Node.ReleaseLock(loop.Now, client.Session, request, loop);
+            loop.Node.ReleaseLock(loop.Now, client.SessionNumber, request, loop);
             client.RecordRelease(request);
         },
         CancellationToken.None).WithStoppedAsRpcError();
 
     /// <summary>Returns the session with this name, and migrates it from another node first if necessary.</summary>
-    private async Task<UnaryLockClient> FindAsync(string name)
+    private async Task<UnaryLockClient> FindOrMigrateSessionAsync(string name)
     {
         if (_sessions.TryGetValue(name, out var known)) return known;
         var former = names.Verify(name) ?? throw LockErrors.UnknownSession();
         try
         {
-            return await _migrations.GetOrAdd(name, _ => new Lazy<Task<UnaryLockClient>>(() => MigrateAsync(name, former))).Value;   // concurrent calls of one client share a single migration
+            return await _migrations.GetOrAdd(name, _ => new Lazy<Task<UnaryLockClient>>(() => MigrateSessionAsync(name, former))).Value;   // concurrent calls of one client share a single migration
         }
         finally
         {
@@ -161,19 +161,19 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
         }
     }
 
-    private async Task<UnaryLockClient> MigrateAsync(string name, Dlm.SessionId former)
+    private async Task<UnaryLockClient> MigrateSessionAsync(string name, Dlm.SessionId former)
     {
         if (_sessions.TryGetValue(name, out var known)) return known;   // another call has just migrated it
-        if (_emptySessions.TryTake(name)) return RegisterFormerName(name, await OpenAsync(name));
-        var client = await OpenAsync(name);
-        var isAccepted = await host.InvokeAsync(loop => loop.Node.ResumeLocks(loop.Now, client.Session, former, loop), CancellationToken.None).WithStoppedAsRpcError();
+        if (_emptySessions.TryTake(name)) return RegisterFormerName(name, await OpenSessionAsync(name));
+        var client = await OpenSessionAsync(name);
+        var isAccepted = await host.InvokeAsync(loop => loop.Node.ResumeLocks(loop.Now, client.SessionNumber, former, loop), CancellationToken.None).WithStoppedAsRpcError();
         if (isAccepted)
         {
-            await client.Resumed;
+            await client.MigrationCompleted;
             await host.InvokeAsync(
                 loop =>
                 {
-                    foreach (var asked in loop.Node.ForgetAskedElsewhere(loop.Now, client.Session, loop)) client.RemoveRequest(asked);   // no call on this node is waiting for these requests
+                    foreach (var asked in loop.Node.ForgetAskedElsewhere(loop.Now, client.SessionNumber, loop)) client.RemoveRequest(asked);   // no call on this node is waiting for these requests
                 },
                 CancellationToken.None).WithStoppedAsRpcError();
         }
@@ -181,8 +181,8 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
         if (client is { EndReason: null, HoldsAnyLock: true }) return RegisterFormerName(name, client);
         Unregister(client);
         throw isAccepted
-            ? LockErrors.Lost("this session no longer holds any locks: they were released or lost, or its daemon has left the cluster")
-            : LockErrors.TooManyInFlight();
+            ? LockErrors.LocksLost("this session no longer holds any locks: they were released or lost, or its daemon has left the cluster")
+            : LockErrors.TooManyRequestsInFlight();
     }
 
     /// <summary>Makes a migrated session available to other calls under its former name. This must not happen before its locks are known, or those calls would wrongly assume that no lock was lost.</summary>
@@ -191,18 +191,18 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
         _sessions[formerName] = client;
         if (client.EndReason is not { } reason) return client;
         _sessions.TryRemove(formerName, out _);
-        throw LockErrors.Lost(reason);
+        throw LockErrors.LocksLost(reason);
     }
 
-    private async Task<UnaryLockClient> OpenAsync(string? formerName = null)
+    private async Task<UnaryLockClient> OpenSessionAsync(string? formerName = null)
     {
-        var client = new UnaryLockClient(Retire) { Slot = clientGate.Enter(), FormerName = formerName };
+        var client = new UnaryLockClient(RemoveEndedSession) { ClientLimitSlot = clientGate.AdmitStream(), FormerName = formerName };
         var id = await host.InvokeAsync(
             loop =>
             {
-                client.Session = loop.Node.OpenLocks(loop.Now, loop);
-                router.Add(client.Session, client);
-                return loop.Node.Locks.IdOf(client.Session);
+                client.SessionNumber = loop.Node.OpenLocks(loop.Now, loop);
+                router.AddClient(client.SessionNumber, client);
+                return loop.Node.Locks.GetSessionId(client.SessionNumber);
             },
             CancellationToken.None).WithStoppedAsRpcError();
         client.Name = names.Issue(id);
@@ -211,21 +211,21 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
     }
 
     /// <summary>Closes a session and releases all its locks.</summary>
-    private async Task CloseAsync(UnaryLockClient client, bool keepsName)
+    private async Task CloseSessionAsync(UnaryLockClient client, bool keepsName)
     {
         await host.InvokeAsync(
             loop =>
             {
-                loop.Node.CloseLocks(loop.Now, client.Session, loop);
+                loop.Node.CloseLocks(loop.Now, client.SessionNumber, loop);
                 client.IsClosed = true;
             },
             CancellationToken.None).WithStoppedAsRpcError();
-        if (keepsName) Retire(client);
+        if (keepsName) RemoveEndedSession(client);
         else Unregister(client);
     }
 
     /// <summary>Removes a session that has ended. Its name stays usable only if it held no locks, so that a returning client always learns of lost locks.</summary>
-    private void Retire(UnaryLockClient client)
+    private void RemoveEndedSession(UnaryLockClient client)
     {
         Unregister(client);
         if (client.HoldsAnyLock) return;
@@ -237,7 +237,7 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Se
     {
         _sessions.TryRemove(client.Name, out _);
         if (client.FormerName is { } former) _sessions.TryRemove(former, out _);
-        router.Remove(client.Session);
-        client.Slot.Dispose();
+        router.RemoveClient(client.SessionNumber);
+        client.ClientLimitSlot.Dispose();
     }
 }

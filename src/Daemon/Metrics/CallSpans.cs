@@ -20,7 +20,7 @@ internal static class CallSpans
     /// <param name="elapsed">The duration of the call.</param>
     /// <param name="status">The final gRPC status of the call.</param>
     /// <param name="now">The wall-clock time at which the call ended.</param>
-    public static void Write(ServerCallContext context, TimeSpan elapsed, Status status, DateTimeOffset now)
+    public static void EmitSpan(ServerCallContext context, TimeSpan elapsed, Status status, DateTimeOffset now)
     {
         if (!Source.HasListeners()) return;
         var current = Activity.Current;

@@ -9,11 +9,11 @@ internal sealed class DaemonCounters(TimeProvider time)
     /// <summary>The maximum number of (method, role) pairs for which denied calls are counted separately. Further methods share one counter per role.</summary>
     public const int DeniedLabelPairsMax = 256;
 
-    private readonly ConcurrentDictionary<(string Rpc, string Role), long> _denied = new();
+    private readonly ConcurrentDictionary<(string Rpc, string Role), long> _deniedCallCounts = new();
     private IReadOnlyList<(int, bool)> _keys = [];
-    private long _auditDropped;
-    private long _diskErrors;
-    private long _lastDiskError;
+    private long _droppedAuditLineCount;
+    private long _diskErrorCount;
+    private long _lastDiskErrorAt;
 
     /// <summary>The statistics of gRPC calls from clients.</summary>
     public CallMetrics Calls { get; } = new(time);
@@ -27,25 +27,25 @@ internal sealed class DaemonCounters(TimeProvider time)
     /// <summary>Counts a call that was denied because the caller lacks the required role.</summary>
     public void RecordDeniedCall(string rpc, string role)
     {
-        var key = _denied.Count < DeniedLabelPairsMax || _denied.ContainsKey((rpc, role)) ? (rpc, role) : ("", role);
-        _denied.AddOrUpdate(key, 1, static (_, count) => count + 1);
+        var key = _deniedCallCounts.Count < DeniedLabelPairsMax || _deniedCallCounts.ContainsKey((rpc, role)) ? (rpc, role) : ("", role);
+        _deniedCallCounts.AddOrUpdate(key, 1, static (_, count) => count + 1);
     }
 
     /// <summary>Adds to the number of dropped audit log lines.</summary>
-    public void RecordDroppedAuditLines(long lines) => Interlocked.Add(ref _auditDropped, lines);
+    public void RecordDroppedAuditLines(long lines) => Interlocked.Add(ref _droppedAuditLineCount, lines);
 
     /// <summary>Records a failed write to the state directory.</summary>
     public void RecordDiskError()
     {
-        Interlocked.Increment(ref _diskErrors);
-        Volatile.Write(ref _lastDiskError, Now);
+        Interlocked.Increment(ref _diskErrorCount);
+        Volatile.Write(ref _lastDiskErrorAt, Now);
     }
 
     /// <summary>Returns a snapshot of all counters, together with the given client stream statistics.</summary>
-    public DaemonCountersSnapshot Read(ClientStreamStats clients) => new(
+    public DaemonCountersSnapshot TakeSnapshot(ClientStreamStats clients) => new(
         clients,
-        [.. _denied.OrderBy(pair => pair.Key).Select(pair => (pair.Key.Rpc, pair.Key.Role, pair.Value))],
-        Interlocked.Read(ref _auditDropped), Interlocked.Read(ref _diskErrors), ElapsedSince(ref _lastDiskError), Calls.Read());
+        [.. _deniedCallCounts.OrderBy(pair => pair.Key).Select(pair => (pair.Key.Rpc, pair.Key.Role, pair.Value))],
+        Interlocked.Read(ref _droppedAuditLineCount), Interlocked.Read(ref _diskErrorCount), ElapsedSince(ref _lastDiskErrorAt), Calls.TakeSnapshot());
 
     // A stored timestamp of 0 means "never", so a real timestamp is at least 1.
     private long Now => Math.Max(1, time.GetTimestamp());
@@ -62,7 +62,7 @@ internal sealed record DaemonCountersSnapshot(
     TimeSpan? SinceDiskError,
     CallMetricsSnapshot Calls);
 
-/// <summary>Current values that modules of the daemon contribute to a <see cref="ProcessSample"/>.</summary>
+/// <summary>Current values that modules of the daemon contribute to a <see cref="ProcessMetricsSnapshot"/>.</summary>
 /// <param name="Clients">The statistics of the client streams.</param>
 /// <param name="CertificateTimeToExpiry">The time until the TLS certificate for remote clients expires, or null if there is none.</param>
 /// <param name="WitnessGranted">Whether the witness grants its votes to this node, or null if no witness is configured.</param>

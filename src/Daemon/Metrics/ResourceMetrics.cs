@@ -29,7 +29,7 @@ internal sealed class ResourceMetrics(Func<bool?> isKeeperResponding)
     }
 
     /// <summary>Returns a snapshot that other threads can read.</summary>
-    public ResourceMetricsSnapshot Read(Instant now) => new(
+    public ResourceMetricsSnapshot TakeSnapshot(Instant now) => new(
         _state,
         [.. _state.Resources.Where(HasKnownOwnerChangeTime).Select(resource => (resource.Spec.Name, now - _owners[resource.Spec.Name].Since!.Value))],   // The filter guarantees a timestamp.
         isKeeperResponding());

@@ -6,7 +6,7 @@ using Membership.Totem;
 namespace Membership.Daemon.Metrics;
 
 /// <summary>The reason why a new regular view was installed.</summary>
-internal enum ViewCause
+internal enum ViewChangeCause
 {
     /// <summary>One or more nodes joined.</summary>
     Join,
@@ -48,42 +48,42 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     private static readonly TimeSpan GracefulLeaveWindow = TimeSpan.FromSeconds(10);
 
     private readonly long[] _acceptedAt = new long[TimedMessagesMax];
-    private readonly long[] _delivered = new long[2];
-    private readonly long[] _sent = new long[2];
-    private readonly long[] _views = new long[Enum.GetValues<ViewCause>().Length];
-    private readonly DurationHistogram[] _delivery = [new(), new()];
-    private readonly DurationHistogram _rotation = new();
-    private readonly DurationHistogram _visit = new();
-    private readonly DurationHistogram _viewChange = new();
-    private readonly DurationHistogram _stall = new();
+    private readonly long[] _deliveredCountByLevel = new long[2];
+    private readonly long[] _sentCountByLevel = new long[2];
+    private readonly long[] _viewCountByCause = new long[Enum.GetValues<ViewChangeCause>().Length];
+    private readonly DurationHistogram[] _deliveryLatencyByLevel = [new(), new()];
+    private readonly DurationHistogram _tokenRotationDurations = new();
+    private readonly DurationHistogram _tokenVisitDurations = new();
+    private readonly DurationHistogram _viewChangeDurations = new();
+    private readonly DurationHistogram _stallDurations = new();
     private readonly Dictionary<NodeId, Instant> _leaveAnnouncedAt = [];
-    private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _memberCountByGroup = new(StringComparer.Ordinal);
     private readonly Dictionary<NodeId, int> _groupCountByNode = [];
-    private long _groupMembers;
-    private long _rotations;
-    private ulong _lastAccepted;
+    private long _groupMemberCount;
+    private long _tokenRotationCount;
+    private ulong _lastAcceptedCounter;
     private View? _view;
     private Instant? _viewChangeStartedAt;
-    private Instant? _lastStall;
+    private Instant? _lastStallAt;
     private TimeSpan _backpressurePauseTime;
     private int _healthScore;
-    private Instant _healthAt;
+    private Instant _healthScoreUpdatedAt;
 
     /// <summary>Records the time at which the node accepted a client message for sending.</summary>
-    public void RecordAccepted(ulong counter, Instant now)
+    public void RecordMessageAccepted(ulong counter, Instant now)
     {
         _acceptedAt[counter & (TimedMessagesMax - 1)] = now.Nanoseconds;
-        _lastAccepted = counter;
+        _lastAcceptedCounter = counter;
     }
 
     /// <summary>Counts a delivered client message and, if this node sent it, records its delivery latency.</summary>
-    public void RecordDelivered(in Delivery delivery, bool isOwn, Instant now)
+    public void RecordMessageDelivered(in Delivery delivery, bool isOwn, Instant now)
     {
         var level = (int)delivery.Level;
-        _delivered[level]++;
+        _deliveredCountByLevel[level]++;
         if (!isOwn) return;
-        _sent[level]++;
-        if (_lastAccepted - delivery.Counter < TimedMessagesMax) _delivery[level].Add(now.Nanoseconds - _acceptedAt[delivery.Counter & (TimedMessagesMax - 1)]);
+        _sentCountByLevel[level]++;
+        if (_lastAcceptedCounter - delivery.Counter < TimedMessagesMax) _deliveryLatencyByLevel[level].Add(now.Nanoseconds - _acceptedAt[delivery.Counter & (TimedMessagesMax - 1)]);
     }
 
     /// <summary>Records one token visit, which lasts from the token's arrival until it is forwarded or held.</summary>
@@ -92,19 +92,19 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <param name="rotationNanoseconds">The duration of the most recent rotation.</param>
     public void RecordTokenVisit(TimeSpan duration, long rotations, long rotationNanoseconds)
     {
-        _visit.Add(duration);
-        if (rotations == _rotations) return;
-        _rotations = rotations;
-        _rotation.Add(rotationNanoseconds);
+        _tokenVisitDurations.Add(duration);
+        if (rotations == _tokenRotationCount) return;
+        _tokenRotationCount = rotations;
+        _tokenRotationDurations.Add(rotationNanoseconds);
     }
 
     /// <summary>Records the duration and cause of a view change. Ignores transitional views.</summary>
     public void RecordViewInstalled(View view, Instant now)
     {
-        if (view.Transitional) return;
-        if (_viewChangeStartedAt is { } since) _viewChange.Add(now - since);
+        if (view.IsTransitional) return;
+        if (_viewChangeStartedAt is { } since) _viewChangeDurations.Add(now - since);
         _viewChangeStartedAt = null;
-        if (_view is { } before) _views[(int)ClassifyViewChange(before, view, now)]++;
+        if (_view is { } before) _viewCountByCause[(int)ClassifyViewChange(before, view, now)]++;
         _view = view;
     }
 
@@ -116,13 +116,13 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
             case NodeLogEvent.Ring { Event: TotemLogEvent.Gathering }:
                 _viewChangeStartedAt ??= now;
                 break;
-            case NodeLogEvent.Ring { Event: TotemLogEvent.Stalled stalled }:
-                _stall.Add(stalled.Duration);
-                _lastStall = now;
-                _healthScore = Math.Min(HealthScoreMax, HealthScore(now) + 1);
-                _healthAt = now;
+            case NodeLogEvent.Ring { Event: TotemLogEvent.LocalNodeStalled stalled }:
+                _stallDurations.Add(stalled.Duration);
+                _lastStallAt = now;
+                _healthScore = Math.Min(HealthScoreMax, GetHealthScore(now) + 1);
+                _healthScoreUpdatedAt = now;
                 break;
-            case NodeLogEvent.Peer { Reason: PeerReason.Left } left:
+            case NodeLogEvent.Peer { Reason: PeerChangeReason.Left } left:
                 _leaveAnnouncedAt[left.Node] = now;
                 break;
         }
@@ -134,9 +134,9 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <summary>Updates the group and member counts after a group membership change.</summary>
     public void RecordGroupChange(GroupChange change)
     {
-        if (change.Members.Count == 0) _groups.Remove(change.Group);
-        else _groups[change.Group] = change.Members.Count;
-        _groupMembers += change.Joined.Count - change.Left.Count;
+        if (change.Members.Count == 0) _memberCountByGroup.Remove(change.Group);
+        else _memberCountByGroup[change.Group] = change.Members.Count;
+        _groupMemberCount += change.Joined.Count - change.Left.Count;
         for (var at = 0; at < change.Joined.Count; at++)
         {
             var node = change.Joined[at].Node;
@@ -152,7 +152,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     }
 
     /// <summary>Returns the time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
-    public TimeSpan? SinceStall(Instant now) => _lastStall is { } stall ? now - stall : null;
+    public TimeSpan? GetTimeSinceLastStall(Instant now) => _lastStallAt is { } stall ? now - stall : null;
 
     /// <summary>Returns the number of groups that have at least one member on the given node.</summary>
     public int CountGroupsOnNode(NodeId node) => _groupCountByNode.GetValueOrDefault(node);
@@ -160,11 +160,11 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <summary>Returns a snapshot that other threads can read.</summary>
     /// <param name="now">The current time.</param>
     /// <param name="exportedGroups">The groups whose member counts are exported individually, by group name.</param>
-    public RingMetricsSnapshot Read(Instant now, IReadOnlyList<string> exportedGroups) => new(
-        [.. _delivered], [.. _sent], [.. _views], [_delivery[0].Read(), _delivery[1].Read()],
-        _rotation.Read(), _visit.Read(), _viewChange.Read(), _stall.Read(),
-        SinceStall(now), HealthScore(now), _backpressurePauseTime,
-        _groups.Count, _groupMembers, [.. exportedGroups.Select(group => (group, _groups.GetValueOrDefault(group)))], Inputs.Read(now));
+    public RingMetricsSnapshot TakeSnapshot(Instant now, IReadOnlyList<string> exportedGroups) => new(
+        [.. _deliveredCountByLevel], [.. _sentCountByLevel], [.. _viewCountByCause], [_deliveryLatencyByLevel[0].TakeSnapshot(), _deliveryLatencyByLevel[1].TakeSnapshot()],
+        _tokenRotationDurations.TakeSnapshot(), _tokenVisitDurations.TakeSnapshot(), _viewChangeDurations.TakeSnapshot(), _stallDurations.TakeSnapshot(),
+        GetTimeSinceLastStall(now), GetHealthScore(now), _backpressurePauseTime,
+        _memberCountByGroup.Count, _groupMemberCount, [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now));
 
     private static int CountMembersOnNode(NodeId node, IReadOnlyList<GroupMember> members)
     {
@@ -176,32 +176,32 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
         return count;
     }
 
-    private int HealthScore(Instant now) => Math.Max(0, _healthScore - (int)((now - _healthAt) / HealthScoreDecayInterval));
+    private int GetHealthScore(Instant now) => Math.Max(0, _healthScore - (int)((now - _healthScoreUpdatedAt) / HealthScoreDecayInterval));
 
     // A lost node takes precedence over joining nodes. A single joiner counts as a join. Several nodes that join a multi-node view at once are taken to come from another ring, which counts as a merge.
-    private ViewCause ClassifyViewChange(View before, View view, Instant now)
+    private ViewChangeCause ClassifyViewChange(View before, View view, Instant now)
     {
         var lost = before.Members.Where(member => !view.Members.Contains(member)).ToList();
-        if (lost.Count > 0) return lost.TrueForAll(member => AnnouncedLeave(member.Node, now)) ? ViewCause.Leave : ViewCause.Crash;
-        if (view.Joined.Count == 0) return ViewCause.Config;
-        return view.Joined.Count > 1 && before.Members.Any(member => member.Node != self) ? ViewCause.Merge : ViewCause.Join;
+        if (lost.Count > 0) return lost.TrueForAll(member => HasAnnouncedLeave(member.Node, now)) ? ViewChangeCause.Leave : ViewChangeCause.Crash;
+        if (view.Joined.Count == 0) return ViewChangeCause.Config;
+        return view.Joined.Count > 1 && before.Members.Any(member => member.Node != self) ? ViewChangeCause.Merge : ViewChangeCause.Join;
     }
 
-    private bool AnnouncedLeave(NodeId node, Instant now) => _leaveAnnouncedAt.TryGetValue(node, out var at) && now - at < GracefulLeaveWindow;
+    private bool HasAnnouncedLeave(NodeId node, Instant now) => _leaveAnnouncedAt.TryGetValue(node, out var at) && now - at < GracefulLeaveWindow;
 }
 
-/// <summary>A snapshot of <see cref="RingMetrics"/>. The message lists are indexed by delivery level, and the view counts by <see cref="ViewCause"/>.</summary>
+/// <summary>A snapshot of <see cref="RingMetrics"/>. The message lists are indexed by delivery level, and the view counts by <see cref="ViewChangeCause"/>.</summary>
 internal sealed record RingMetricsSnapshot(
     IReadOnlyList<long> Delivered,
     IReadOnlyList<long> Sent,
     IReadOnlyList<long> Views,
-    IReadOnlyList<DurationCounts> Delivery,
-    DurationCounts Rotation,
-    DurationCounts TokenVisitDurations,
-    DurationCounts ViewChange,
-    DurationCounts Stall,
-    TimeSpan? SinceStall,
-    int HealthScore,
+    IReadOnlyList<DurationHistogramSnapshot> Delivery,
+    DurationHistogramSnapshot Rotation,
+    DurationHistogramSnapshot TokenVisitDurations,
+    DurationHistogramSnapshot ViewChange,
+    DurationHistogramSnapshot Stall,
+    TimeSpan? GetTimeSinceLastStall,
+    int GetHealthScore,
     TimeSpan BackpressurePauseTime,
     int Groups,
     long GroupMembers,

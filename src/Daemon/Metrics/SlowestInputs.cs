@@ -13,14 +13,14 @@ internal sealed class SlowestInputs
     private Instant _windowStart;
 
     /// <summary>Records the CPU time that one input of the given kind took.</summary>
-    public void Add(string input, TimeSpan cpuTime, Instant now)
+    public void RecordCpuTime(string input, TimeSpan cpuTime, Instant now)
     {
         RotateWindows(now);
         if (cpuTime > _currentWindow.GetValueOrDefault(input)) _currentWindow[input] = cpuTime;
     }
 
     /// <summary>Returns a snapshot for other threads, sorted by input name.</summary>
-    public IReadOnlyList<(string Input, TimeSpan Processor)> Read(Instant now)
+    public IReadOnlyList<(string Input, TimeSpan Processor)> GetPeakCpuTimes(Instant now)
     {
         RotateWindows(now);
         return [.. _currentWindow.Concat(_previousWindow).GroupBy(static each => each.Key, StringComparer.Ordinal).Select(static all => (all.Key, all.Max(static each => each.Value))).OrderBy(static each => each.Key, StringComparer.Ordinal)];

@@ -20,7 +20,7 @@ internal static class ClusterProblems
         if (clocks.Count == 2)
         {
             var skew = clocks[1].Ahead - clocks[0].Ahead;
-            if (skew > ClockSkewMax) yield return CreateClockProblem(Names.Pair(clocks[0].Name, clocks[1].Name), $"The clock of {clocks[1].Name} is {FormatDuration(skew)} ahead of the clock of {clocks[0].Name}.", "both nodes");
+            if (skew > ClockSkewMax) yield return CreateClockProblem(NameListFormatter.FormatUnorderedPair(clocks[0].Name, clocks[1].Name), $"The clock of {clocks[1].Name} is {FormatDuration(skew)} ahead of the clock of {clocks[0].Name}.", "both nodes");
             yield break;
         }
 
@@ -31,7 +31,7 @@ internal static class ClusterProblems
         }
     }
 
-    private static Problem CreateClockProblem(string subject, string text, string nodesToCheck) => new(ProblemKind.Clock, subject, text, $"Check time synchronization (NTP) on {nodesToCheck}: timedatectl. Clock skew affects certificates and logs, but not leases or elections.");
+    private static Problem CreateClockProblem(string subject, string text, string nodesToCheck) => new(ProblemKind.ClockSkew, subject, text, $"Check time synchronization (NTP) on {nodesToCheck}: timedatectl. Clock skew affects certificates and logs, but not leases or elections.");
 
     private static string FormatDuration(TimeSpan time) => time.TotalHours >= 2 ? FormatWholeUnits(time.TotalHours, "hours") : time.TotalMinutes >= 2 ? FormatWholeUnits(time.TotalMinutes, "minutes") : FormatWholeUnits(time.TotalSeconds, "seconds");
 
@@ -41,7 +41,7 @@ internal static class ClusterProblems
     private static IEnumerable<Problem> DetectPendingConfiguration(ProblemFacts facts)
     {
         if (facts.Ring is { PendingConfigurationReason.IsEmpty: false } ring && facts.Quorum?.IsQuorate == true)
-            yield return new Problem(ProblemKind.Configuration, facts.Configuration.Cluster, $"Configuration: {facts.Formatter.Format(ring.PendingConfigurationReason)}.", "Compare the nodes' configuration files.") { Command = "mbr config diff" };
+            yield return new Problem(ProblemKind.ConfigurationNotApplied, facts.Configuration.ClusterName, $"Configuration: {facts.Formatter.Format(ring.PendingConfigurationReason)}.", "Compare the nodes' configuration files.") { SuggestedCommand = "mbr config diff" };
     }
 
     private static IEnumerable<Problem> DetectMixedVersions(ProblemFacts facts)
@@ -50,6 +50,6 @@ internal static class ClusterProblems
         var nodesByVersion = ring.Peers.Where(static peer => peer.State is PeerState.Reachable && peer.ProductVersion.Length > 0).Select(peer => (Name: facts.NameOf(peer.Node), Version: peer.ProductVersion))
             .Append((Name: facts.Self.Name, Version: DaemonVersion.Text)).GroupBy(static each => each.Version, static each => each.Name).OrderBy(static each => each.Key, StringComparer.Ordinal).ToList();
         if (nodesByVersion.Count > 1)
-            yield return new Problem(ProblemKind.Versions, facts.Configuration.Cluster, $"The nodes run different versions: {string.Join("; ", nodesByVersion.Select(static each => $"{Names.Join([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.", "Finish the rolling upgrade.");
+            yield return new Problem(ProblemKind.MixedVersions, facts.Configuration.ClusterName, $"The nodes run different versions: {string.Join("; ", nodesByVersion.Select(static each => $"{NameListFormatter.Join([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.", "Finish the rolling upgrade.");
     }
 }

@@ -19,7 +19,7 @@ internal static class FenceProblems
             var name = facts.NameOf(machine.Node);
             if (DetectUnresponsiveDevices(facts, machine, name) is { } device) yield return device;
             if (machine.Shots.Count >= MachineState.ShotsMax && !machine.IsWantedOff)
-                yield return new Problem(ProblemKind.FenceLimit, name, $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.", "Find out why the node fails each time it comes back, before you let it rejoin.") { Command = "mbr fence history" };
+                yield return new Problem(ProblemKind.FencingLimitReached, name, $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.", "Find out why the node fails each time it comes back, before you let it rejoin.") { SuggestedCommand = "mbr fence history" };
             if (DescribeFencingInProgress(facts, state, machine, name) is { } inProgress) yield return inProgress;
         }
     }
@@ -32,58 +32,58 @@ internal static class FenceProblems
         var unresponsive = machine.Means.Where(static means => !means.Value.Answers).ToList();
         if (unresponsive.Count == 0) return DetectFaultyDevice(facts, machine, name);
         var first = facts.NameOf(unresponsive[0].Key);
-        var others = Names.Join([.. unresponsive.Select(means => facts.NameOf(means.Key))]);
+        var others = NameListFormatter.Join([.. unresponsive.Select(means => facts.NameOf(means.Key))]);
         return new Problem(
-            ProblemKind.FenceDevice, name, $"The fence devices of {name} do not respond to {others}: {facts.Formatter.WithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
+            ProblemKind.FenceDeviceFaulty, name, $"The fence devices of {name} do not respond to {others}: {facts.Formatter.ReplaceNodeIdsWithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
             $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator confirms that it is down.")
-        { Command = $"mbr fence test {name}", RunOnNode = first };
+        { SuggestedCommand = $"mbr fence test {name}", NodeToRunCommandOn = first };
     }
 
     /// <summary>Reports that one of a node's fence devices is faulty. Only the node that queried the devices knows this. A result from before a reload is ignored.</summary>
     private static Problem? DetectFaultyDevice(ProblemFacts facts, MachineState machine, string name)
     {
         var isCurrent = machine.Means.Any(means => means.Key == facts.Self.Id && means.Value.WasAsked);
-        if (!isCurrent || !facts.UnresponsiveDevices.TryGetValue(name, out var reason)) return null;
+        if (!isCurrent || !facts.UnresponsiveFenceDevices.TryGetValue(name, out var reason)) return null;
         var text = $"A fence device of {name} failed a check from {facts.Self.Name}: {reason.TrimEnd('.')}.";
         var nextStep = machine.IsStarting
             ? $"Power may not be restored to {name}. Fix the device or switch it on, then test it again."
             : "Fix the device or switch it on, then test it again.";
-        return new(ProblemKind.FenceDevice, name, text, nextStep) { Command = $"mbr fence test {name}", RunOnNode = facts.Self.Name, IsObservedLocally = true };
+        return new(ProblemKind.FenceDeviceFaulty, name, text, nextStep) { SuggestedCommand = $"mbr fence test {name}", NodeToRunCommandOn = facts.Self.Name, IsObservedLocally = true };
     }
 
     private static Problem? DescribeFencingInProgress(ProblemFacts facts, FailoverState state, MachineState machine, string name)
     {
-        if (machine.Shooter is { } executor) return new Problem(ProblemKind.FenceRunning, name, $"{facts.NameOf(executor)} is fencing {name}.", "Wait. Blocked resources start on other nodes as soon as it is powered off.");
+        if (machine.Shooter is { } executor) return new Problem(ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.", "Wait. Blocked resources start on other nodes as soon as it is powered off.");
         if (!IsMissing(facts, machine.Node))
         {
             return machine.IsWantedOff
-                ? new Problem(ProblemKind.FenceRunning, name, $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.", "Wait, or cancel the request.") { Command = $"mbr fence on {name}" }
+                ? new Problem(ProblemKind.FencingInProgress, name, $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.", "Wait, or cancel the request.") { SuggestedCommand = $"mbr fence on {name}" }
                 : null;
         }
 
         if (!state.ConfirmedDown.Contains(machine.Node) || state.GoneForGood.Contains(machine.Node) || machine.IsStarting) return null;
         var initiator = machine.IsWantedOff ? "an operator" : machine is { Shots.Count: > 0, IsToComeBack: false } ? "the cluster" : null;
-        return initiator is null ? null : new Problem(ProblemKind.MachineOff, name, $"{name} was fenced by {initiator} and stays powered off.", "Power it on again once it is repaired.") { Command = $"mbr fence on {name}" };
+        return initiator is null ? null : new Problem(ProblemKind.NodeFencedAndOff, name, $"{name} was fenced by {initiator} and stays powered off.", "Power it on again once it is repaired.") { SuggestedCommand = $"mbr fence on {name}" };
     }
 
     /// <summary>Reports the nodes that may run exclusive resources but cannot be fenced. They share one problem, because one configuration change fixes all of them.</summary>
     private static Problem? DetectMissingFencing(ProblemFacts facts, FailoverState state)
     {
-        var exclusive = state.Resources.Where(resource => resource is { Spec.Exclusive: true, IsStopped: false } && facts.Configuration.Nodes.Count(node => MayRun(resource.Spec, node)) > 1).Select(static resource => resource.Spec).ToList();
+        var exclusive = state.Resources.Where(resource => resource is { Spec.Exclusive: true, IsStopped: false } && facts.Configuration.Nodes.Count(node => MayRunOnNode(resource.Spec, node)) > 1).Select(static resource => resource.Spec).ToList();
         var unprotectedNodes = facts.Configuration.Nodes
-            .Where(node => exclusive.Exists(spec => MayRun(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
+            .Where(node => exclusive.Exists(spec => MayRunOnNode(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
             .Where(node => !state.Machines.Any(machine => machine.Node == node.Id && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
-            .Where(node => node.Fence.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
+            .Where(node => node.FencingLevels.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
             .Select(static node => node.Name).ToList();
         if (unprotectedNodes.Count == 0) return null;
         var (have, one) = unprotectedNodes.Count == 1 ? ("has", "it") : ("have", "one of them");
         return new Problem(
-            ProblemKind.FenceMissing, facts.Configuration.Cluster,
-            $"{Names.Join(unprotectedNodes)} {have} no fence device and no usable watchdog. If {one} is lost, {Names.Join([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an operator confirms that the node is down.",
+            ProblemKind.FencingNotConfigured, facts.Configuration.ClusterName,
+            $"{NameListFormatter.Join(unprotectedNodes)} {have} no fence device and no usable watchdog. If {one} is lost, {NameListFormatter.Join([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an operator confirms that the node is down.",
             "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
-    private static bool MayRun(ResourceSpec spec, NodeConfiguration node) => !node.IsNonVotingMember && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
+    private static bool MayRunOnNode(ResourceSpec spec, NodeConfiguration node) => !node.IsNonVotingMember && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
 
     private static bool IsAlone(ProblemFacts facts, NodeId node) =>
         facts.Quorum?.Members.All(member => member.Node == node || !member.IsPresent) ?? false;
@@ -96,6 +96,6 @@ internal static class FenceProblems
         var self = facts.Self.Name;
         return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null || facts.Keeper is not { IsResponding: true, Watchdog: { WatchdogMs: 0 } watchdogStatus }
             ? null
-            : new Problem(ProblemKind.Watchdog, self, $"The watchdog of {self} cannot be used for self-fencing: {watchdogStatus.Reason.TrimEnd('.')}.", "Fix the watchdog, or configure a fence device under `fence`.") { IsObservedLocally = true };
+            : new Problem(ProblemKind.WatchdogUnusable, self, $"The watchdog of {self} cannot be used for self-fencing: {watchdogStatus.Reason.TrimEnd('.')}.", "Fix the watchdog, or configure a fence device under `fence`.") { IsObservedLocally = true };
     }
 }

@@ -11,35 +11,35 @@ internal static class FenceSetupProblems
 
     private static IEnumerable<Problem> DetectSlowPowerOffs(ProblemFacts facts)
     {
-        foreach (var node in facts.Configuration.Nodes.Where(static node => node.Fence.Count > 0))
+        foreach (var node in facts.Configuration.Nodes.Where(static node => node.FencingLevels.Count > 0))
         {
             if (!facts.LatePowerOffs.TryGetValue(node.Name, out var took) || took <= node.MaxFencingTime) continue;
             yield return new Problem(
                 ProblemKind.FenceTimeout, node.Name,
                 $"A fence device of {node.Name} was slower than its limit of {Units.Format(node.MaxFencingTime)}: {node.Name} was still on "
                 + $"at the end of a fencing attempt, and was found off {(long)Math.Ceiling(took.TotalSeconds)}s after its start.",
-                FenceReview.TimeoutRemedy(PowerOffTime.Typical with { Switch = took }))
+                FenceConfigurationReview.FormatTimeoutRemedy(PowerOffTime.Typical with { SwitchDuration = took }))
             { IsObservedLocally = true };
         }
     }
 
     /// <summary>Converts the findings of the fence configuration review to problems. Nodes with the same finding share one problem, named after the first node.</summary>
     private static IEnumerable<Problem> DetectUnsafeSettings(ProblemFacts facts) =>
-        from finding in FenceReview.Review(facts.Configuration, facts.Host.Agents, facts.Host.IsFileExposed)
+        from finding in FenceConfigurationReview.Review(facts.Configuration, facts.Host.FenceAgentMetadata, facts.Host.IsConfigReadableByOthers)
         group finding.Node.Name by (finding.Risk, finding.Text, finding.Remedy) into same
         let nodes = same.Distinct().ToList()
-        let owner = nodes.Count == 1 ? nodes[0] : $"each of {Names.Join(nodes)}"
+        let owner = nodes.Count == 1 ? nodes[0] : $"each of {NameListFormatter.Join(nodes)}"
         select new Problem(ToProblemKind(same.Key.Risk), nodes[0], $"A fence device of {owner} {same.Key.Text}.", same.Key.Remedy)
         {
-            Command = "mbr config check",
+            SuggestedCommand = "mbr config check",
         };
 
     private static ProblemKind ToProblemKind(FenceRisk risk) => risk switch
     {
         FenceRisk.Timeout => ProblemKind.FenceTimeout,
         FenceRisk.FalseOff => ProblemKind.FenceUnsafe,
-        FenceRisk.Shared => ProblemKind.FenceShared,
-        FenceRisk.ExposedSecret => ProblemKind.FenceSecret,
+        FenceRisk.Shared => ProblemKind.FenceDeviceShared,
+        FenceRisk.ExposedSecret => ProblemKind.FenceSecretExposed,
         FenceRisk.After => ProblemKind.FenceAfter,
         _ => throw new UnreachableException($"unknown fence risk: {risk}"),
     };

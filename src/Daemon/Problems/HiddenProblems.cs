@@ -6,7 +6,7 @@ namespace Membership.Daemon.Problems;
 internal sealed class HiddenProblems
 {
     /// <summary>The maximum number of entries. Beyond it, the entries that expire first are dropped.</summary>
-    public const int Max = 256;
+    public const int EntriesMax = 256;
 
     /// <summary>How long an expired entry is kept, in milliseconds. An entry that unhides a problem must outlive any redelivery of the entry that it overrides.</summary>
     private static readonly long RetentionMs = (long)TimeSpan.FromDays(1).TotalMilliseconds;
@@ -28,7 +28,7 @@ internal sealed class HiddenProblems
     {
         if (_entries.TryGetValue(entry.Id, out var known) && known.SaidUnixMs >= entry.SaidUnixMs) return false;
         _entries[entry.Id] = entry;
-        if (_entries.Count > Max) _entries.Remove(_entries.Values.MinBy(static each => each.UntilUnixMs)!.Id);   // not null: the dictionary is not empty
+        if (_entries.Count > EntriesMax) _entries.Remove(_entries.Values.MinBy(static each => each.UntilUnixMs)!.Id);   // not null: the dictionary is not empty
         return true;
     }
 

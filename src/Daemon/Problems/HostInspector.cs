@@ -11,14 +11,14 @@ namespace Membership.Daemon.Problems;
 internal sealed class HostInspector(string file, string stateDirectory, TimeProvider time)
 {
     private readonly Lock _gate = new();
-    private readonly AgentCatalog _agents = new(static agent => AgentMetadataQuery.QueryAsync(agent, AgentMetadataQuery.Timeout), time);
+    private readonly FenceAgentMetadataCache _agents = new(static agent => FenceAgentMetadataQuery.QueryAsync(agent, FenceAgentMetadataQuery.Timeout), time);
     private (DateTime Written, long Length) _fileStamp;
-    private ConfigurationResult? _content;
-    private string? _text;
-    private (TlsFiles Files, TlsCredentials Read)? _witness;
+    private ConfigurationResult? _parsedConfiguration;
+    private string? _configurationText;
+    private (TlsFiles Files, TlsCredentials Read)? _witnessCredentials;
 
     /// <summary>The free space in the state directory as a level: 0 is unknown, 1 is full, 2 is low and 3 is sufficient.</summary>
-    public int FreeSpaceLevel => ProcessSample.GetFreeBytes(stateDirectory) switch
+    public int FreeSpaceLevel => ProcessMetricsSnapshot.GetFreeBytes(stateDirectory) switch
     {
         null => 0,
         < HostProblems.StateBytesNeeded => 1,
@@ -30,40 +30,40 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     public DateTime ConfigurationWriteTime => File.GetLastWriteTimeUtc(file);
 
     /// <summary>A count that changes when a fence agent's metadata query completes.</summary>
-    public int CompletedAgentQueries => _agents.CompletedCount;
+    public int CompletedAgentQueries => _agents.CompletedQueryCount;
 
     /// <summary>Collects the current facts about this host. Unchanged files are not read again.</summary>
-    public HostFacts Collect(ClusterConfiguration activeConfiguration)
+    public HostFacts CollectFacts(ClusterConfiguration activeConfiguration)
     {
         lock (_gate)
         {
-            ReadFile();
-            return new HostFacts(stateDirectory, _content is { Errors: [var first, ..] } ? first : null, _content?.Configuration?.ResourcesDigest, WitnessCertificateLeft(activeConfiguration))
+            RereadConfigurationIfChanged();
+            return new HostFacts(stateDirectory, _parsedConfiguration is { Errors: [var first, ..] } ? first : null, _parsedConfiguration?.Configuration?.ResourcesDigest, GetWitnessCertificateTimeLeft(activeConfiguration))
             {
-                ConfigurationText = _text,
-                IsFileExposed = FenceReview.IsReadableByOthers(file),
-                Agents = _agents.GetResults(activeConfiguration),
+                ConfigurationText = _configurationText,
+                IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(file),
+                FenceAgentMetadata = _agents.GetResults(activeConfiguration),
             };
         }
     }
 
     /// <summary>Rereads the configuration file if it has changed. An error is reported for as long as the file contains it, even while someone is still editing.</summary>
-    private void ReadFile()
+    private void RereadConfigurationIfChanged()
     {
         var fileInfo = new FileInfo(file);
         var stamp = fileInfo.Exists ? (fileInfo.LastWriteTimeUtc, fileInfo.Length) : default;
-        if (_content is not null && stamp == _fileStamp) return;
-        (_fileStamp, _content) = (stamp, ConfigurationCheck.Reload(file));
-        _text = _content.Configuration is { } configuration ? EffectiveConfiguration.Format(configuration) : null;
+        if (_parsedConfiguration is not null && stamp == _fileStamp) return;
+        (_fileStamp, _parsedConfiguration) = (stamp, ConfigurationCheck.Reload(file));
+        _configurationText = _parsedConfiguration.Configuration is { } configuration ? EffectiveConfiguration.Format(configuration) : null;
     }
 
-    private TimeSpan? WitnessCertificateLeft(ClusterConfiguration activeConfiguration)
+    private TimeSpan? GetWitnessCertificateTimeLeft(ClusterConfiguration activeConfiguration)
     {
         if (activeConfiguration.Quorum.Witness is not { HasClientCertificate: true } witness) return null;
         try
         {
-            if (_witness?.Files != witness.Tls) _witness = (witness.Tls, TlsCredentials.Load(witness.Tls));
-            return _witness.Value.Read.Refresh().ExpiresAt - time.GetUtcNow().UtcDateTime;
+            if (_witnessCredentials?.Files != witness.Tls) _witnessCredentials = (witness.Tls, TlsCredentials.Load(witness.Tls));
+            return _witnessCredentials.Value.Read.Refresh().ExpiresAt - time.GetUtcNow().UtcDateTime;
         }
         catch (TlsFileException)
         {

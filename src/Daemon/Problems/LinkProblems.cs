@@ -6,7 +6,7 @@ namespace Membership.Daemon.Problems;
 internal static class LinkProblems
 {
     /// <summary>The smallest UDP payload size, in bytes, that is not reported as a problem. Ethernet carries 1472 bytes.</summary>
-    private const int DatagramBytesExpected = 1372;
+    private const int HealthyDatagramBytesMin = 1372;
 
     /// <summary>Returns the problems with links that are down, are one-way or have a low MTU.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
@@ -17,21 +17,21 @@ internal static class LinkProblems
             foreach (var link in peer.Links)
             {
                 if (link.State != LinkState.Up) yield return CreateLinkDownProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
-                else if (link.DatagramBytes is > 0 and < DatagramBytesExpected) yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
+                else if (link.PathMtuBytes is > 0 and < HealthyDatagramBytesMin) yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
             }
         }
     }
 
     private static Problem CreateLinkDownProblem(string self, string peer, LinkStatus link) => new(
-        ProblemKind.LinkDown, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} is {DescribeLinkState(self, peer, link)}.",
+        ProblemKind.LinkDown, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}", $"Link {link.Link} between {self} and {peer} is {DescribeLinkState(self, peer, link)}.",
         link.State == LinkState.Down ? "Check the cable, the switch and the network interface. Redundancy is reduced: another link failure can partition these nodes." : "Check for a firewall rule or a wrong port. Redundancy is reduced: another link failure can partition these nodes.")
     { IsObservedLocally = true };
 
     private static string DescribeLinkState(string self, string peer, LinkStatus link) => link.State == LinkState.Down ? "down"
-        : link.Hears ? $"one-way: {peer} receives no packets from {self}, but {self} receives packets from {peer}"
+        : link.IsReceiving ? $"one-way: {peer} receives no packets from {self}, but {self} receives packets from {peer}"
         : $"one-way: {self} receives no packets from {peer}, but {peer} receives packets from {self}";
 
     private static Problem CreateLowMtuProblem(string self, string peer, LinkStatus link) => new(
-        ProblemKind.LinkNarrow, $"{link.Link}:{Names.Pair(self, peer)}", $"Link {link.Link} between {self} and {peer} carries UDP packets of at most {link.DatagramBytes} bytes.", "Check for a tunnel or a wrong MTU on the path.")
+        ProblemKind.LinkLowMtu, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}", $"Link {link.Link} between {self} and {peer} carries UDP packets of at most {link.PathMtuBytes} bytes.", "Check for a tunnel or a wrong MTU on the path.")
     { IsObservedLocally = true };
 }

@@ -12,9 +12,9 @@ namespace Membership.Daemon.Problems;
 internal sealed record MemberProblemReport(IReadOnlyList<V1.Problem> Problems, IReadOnlyList<HiddenProblem> Hidden, long ReceivedAt, TimeSpan? ClockOffset)
 {
     /// <summary>The maximum length of a message. Longer messages are truncated.</summary>
-    public const int TextMax = 600;
+    public const int TextLengthMax = 600;
 
-    private const int NameMax = 200;
+    private const int NameLengthMax = 200;
 
     /// <summary>Parses a member's report. An unparsable report yields a single <c>report-unreadable</c> problem.</summary>
     /// <param name="from">The node that sent the report.</param>
@@ -27,7 +27,7 @@ internal sealed record MemberProblemReport(IReadOnlyList<V1.Problem> Problems, I
         {
             var parsed = ProblemReport.Parser.ParseFrom(report);
             return new MemberProblemReport(
-                [.. parsed.Problems.Where(static problem => problem.Id.Length is > 0 and <= NameMax).Take(ProblemRegistry.ReportedProblemsMax).Select(Sanitize)], [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameMax).Take(HiddenProblems.Max)],
+                [.. parsed.Problems.Where(static problem => problem.Id.Length is > 0 and <= NameLengthMax).Take(ProblemRegistry.ReportedProblemsMax).Select(Sanitize)], [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameLengthMax).Take(HiddenProblems.EntriesMax)],
                 at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()));
         }
         catch (InvalidProtocolBufferException)
@@ -41,12 +41,12 @@ internal sealed record MemberProblemReport(IReadOnlyList<V1.Problem> Problems, I
     /// <summary>Makes a problem's texts safe to print on one terminal line. A command that this would alter is removed, because nobody should run it.</summary>
     public static V1.Problem Sanitize(V1.Problem problem)
     {
-        problem.Id = Printable.Escape(problem.Id, NameMax);
-        problem.About = Printable.Escape(problem.About, NameMax);
-        problem.Text = Printable.Escape(problem.Text, TextMax);
-        problem.Next = Printable.Escape(problem.Next, TextMax);
-        problem.On = Printable.Escape(problem.On, NameMax);
-        if (Printable.Escape(problem.Command, TextMax) != problem.Command) problem.Command = "";
+        problem.Id = Printable.Escape(problem.Id, NameLengthMax);
+        problem.About = Printable.Escape(problem.About, NameLengthMax);
+        problem.Text = Printable.Escape(problem.Text, TextLengthMax);
+        problem.Next = Printable.Escape(problem.Next, TextLengthMax);
+        problem.On = Printable.Escape(problem.On, NameLengthMax);
+        if (Printable.Escape(problem.Command, TextLengthMax) != problem.Command) problem.Command = "";
         return problem;
     }
 }

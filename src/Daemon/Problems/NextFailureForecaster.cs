@@ -19,7 +19,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     private static readonly TimeSpan InlineTimeLimit = TimeSpan.FromMilliseconds(50);
 
     private int _isBusy;
-    private volatile CachedForecast? _last;
+    private volatile CachedForecast? _cachedForecast;
     private long _finishedAt;
     private TimeSpan _lastDuration;
 
@@ -34,20 +34,20 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// <param name="cancellationToken">Cancels the wait for the ring thread.</param>
     public async Task<string> GetForecastAsync(ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool mayTakeLong, CancellationToken cancellationToken)
     {
-        var last = _last;
+        var last = _cachedForecast;
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
         var fallback = last?.Quorum == quorum ? last.Text : "";
         var failingNodes = quorum.View.Members.Select(static member => member.Node).Where(node => diskFullNodes.Contains(facts.NameOf(node))).ToList();
-        var now = new CachedForecast(quorum, facts.Resources?.Revision ?? 0, string.Join(' ', failingNodes), string.Join(' ', facts.Ring?.Quorum.GrantedTo ?? []), fallback);
+        var now = new CachedForecast(quorum, facts.Resources?.Revision ?? 0, string.Join(' ', failingNodes), string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), fallback);
         if (Interlocked.Exchange(ref _isBusy, 1) == 1) return fallback;
         try
         {
             var isCoolingDown = _lastDuration > InlineTimeLimit && (!mayTakeLong || time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor);
             if (now == last || isCoolingDown) return fallback;
-            var (quorumInput, forecast) = await host.QueryAsync(static ring => (ring.Node.QuorumInput, ring.Node.Forecast), cancellationToken);
+            var (quorumInput, forecast) = await host.QueryAsync(static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast), cancellationToken);
             var startedAt = Stopwatch.GetTimestamp();
-            var sentence = Describe(quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);
-            (_last, _finishedAt, _lastDuration) = (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
+            var sentence = ComputeForecastText(quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);
+            (_cachedForecast, _finishedAt, _lastDuration) = (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
             return sentence;
         }
         finally
@@ -63,7 +63,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// <param name="nameOf">Returns the name of a node.</param>
     /// <param name="hasWitness">True if the cluster has a witness, whose failure is then simulated too.</param>
     /// <param name="failingNodes">The members that will stop at the next cluster change, whichever node fails.</param>
-    public static string Describe(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, Func<NodeId, string> nameOf, bool hasWitness, IReadOnlyCollection<NodeId> failingNodes)
+    public static string ComputeForecastText(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, Func<NodeId, string> nameOf, bool hasWitness, IReadOnlyCollection<NodeId> failingNodes)
     {
         if (!quorum.IsQuorate) return "This partition is already inactive, so another failure would change nothing.";
         if (quorumInput.Present is [var only]) return $"{nameOf(only.Node)} is the only member. If it fails, all services stop.";
@@ -71,13 +71,13 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         if (hasWitness) losses.Add(("the witness", QuorumRule.Decide(quorumInput with { IsWitnessGranted = false }).IsQuorate ? "" : "quorum is lost"));
         var impacts = losses.Where(static loss => loss.What.Length > 0).GroupBy(static loss => loss.What, static loss => loss.Who).ToList();
         if (impacts.Count == 0) return hasWitness ? "The cluster tolerates the failure of any one node or the witness." : "The cluster tolerates the failure of any one node.";
-        var text = string.Join("; ", impacts.Select(static loss => $"if {Names.Join([.. loss], "or")} fails, {loss.Key}"));
+        var text = string.Join("; ", impacts.Select(static loss => $"if {NameListFormatter.Join([.. loss], "or")} fails, {loss.Key}"));
         return $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
     }
 
     private static string DescribeImpact(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, IReadOnlyCollection<NodeId> lost)
     {
-        var decision = QuorumRule.Decide(quorumInput.Without(lost));
+        var decision = QuorumRule.Decide(quorumInput.WithoutMembers(lost));
         if (!decision.IsQuorate) return "quorum is lost";
         if (forecast is null || !forecast.Owners.Any(lost.Contains)) return "";
         var after = quorum with { Votes = decision.Votes, Needed = decision.Needed, Expected = decision.Expected, Flags = decision.Flags, Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)] };
@@ -95,6 +95,6 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     private static string FormatClause(IEnumerable<LostService> services, string singular, string plural)
     {
         var names = services.Select(static service => service.Name).ToList();
-        return names.Count == 0 ? "" : $"{Names.Join(names)} {(names.Count == 1 ? singular : plural)}";
+        return names.Count == 0 ? "" : $"{NameListFormatter.Join(names)} {(names.Count == 1 ? singular : plural)}";
     }
 }

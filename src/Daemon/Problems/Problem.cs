@@ -20,10 +20,10 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     public string Id => $"{Kind.Name}:{Subject}";
 
     /// <summary>A ready-to-run shell command for the next step, or empty if no command helps.</summary>
-    public string Command { get; init; } = "";
+    public string SuggestedCommand { get; init; } = "";
 
     /// <summary>The name of the node on which to run the command, or empty for any node.</summary>
-    public string RunOnNode { get; init; } = "";
+    public string NodeToRunCommandOn { get; init; } = "";
 
     /// <summary>How long the problem has lasted, if the detector knows. If null, the time since it was first detected is used.</summary>
     public TimeSpan? Duration { get; init; }

@@ -14,7 +14,7 @@ internal sealed class ProblemApi(ProblemRegistry registry) : Proto.ProblemServic
     public override Task<Proto.HideProblemResponse> HideProblem(Proto.HideProblemRequest request, ServerCallContext context)
     {
         if (request.ForMs < 0 || request.ForMs > HideDurationMax.TotalMilliseconds)
-            throw ApiErrors.Invalid("HIDDEN_TIME", $"a problem can be hidden for 0 to {HideDurationMax.TotalDays} days, not for {request.ForMs} ms.");
+            throw ApiErrors.InvalidArgument("HIDDEN_TIME", $"a problem can be hidden for 0 to {HideDurationMax.TotalDays} days, not for {request.ForMs} ms.");
         var problem = registry.Hide(request.Id, TimeSpan.FromMilliseconds(request.ForMs))
             ?? throw RichError.Of(StatusCode.NotFound, "NO_PROBLEM", $"problem {request.Id} not found. Run mbr status to list the current problems.").ToException();
         return Task.FromResult(new Proto.HideProblemResponse { Problem = problem });

@@ -18,7 +18,7 @@ namespace Membership.Daemon.Problems;
 /// <param name="Process">Measurements of this process and its host.</param>
 /// <param name="Formatter">Formats quorum messages and replaces node ids in them with node names.</param>
 internal sealed record ProblemFacts(
-    ClusterConfiguration Configuration, NodeConfiguration Self, RingSnapshot? Ring, bool IsFresh, QuorumState? Quorum, ResourceSnapshot? Resources, ProcessSample Process, ProtoQuorum Formatter)
+    ClusterConfiguration Configuration, NodeConfiguration Self, RingSnapshot? Ring, bool IsFresh, QuorumState? Quorum, ResourceSnapshot? Resources, ProcessMetricsSnapshot Process, QuorumProtoMapper Formatter)
 {
     /// <summary>Facts about this host outside the daemon process, such as its configuration file.</summary>
     public HostFacts Host { get; init; } = HostFacts.Healthy;
@@ -36,13 +36,13 @@ internal sealed record ProblemFacts(
     public IReadOnlyDictionary<NodeId, TimeSpan> ClockOffsets { get; init; } = new Dictionary<NodeId, TimeSpan>();
 
     /// <summary>By node name: the error, if some but not all of that node's fence devices failed to respond to this node's last query.</summary>
-    public IReadOnlyDictionary<string, string> UnresponsiveDevices { get; init; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> UnresponsiveFenceDevices { get; init; } = new Dictionary<string, string>();
 
     /// <summary>By node name: how long its fence devices took when they last cut the power after this node's attempt had ended.</summary>
     public IReadOnlyDictionary<string, TimeSpan> LatePowerOffs { get; init; } = new Dictionary<string, TimeSpan>();
 
     /// <summary>True if this daemon allows fault injection.</summary>
-    public bool AllowsFaults { get; init; }
+    public bool AllowsFaultInjection { get; init; }
 
     /// <summary>The connectivity between nodes, or null if the ring thread has never responded.</summary>
     public ConnectivityMatrix? Connectivity { get; } = Ring is null ? null : new ConnectivityMatrix(Ring, Self.Id);
@@ -60,7 +60,7 @@ internal sealed record KeeperFacts(bool IsResponding, string? Version)
     public TimeSpan? TimeSinceLastMessage { get; init; }
 
     /// <summary>The conflicts with services on this host that the keeper found in its last scan.</summary>
-    public IReadOnlyList<ScanWarning> Findings { get; init; } = [];
+    public IReadOnlyList<ScanWarning> ScanWarnings { get; init; } = [];
 
     /// <summary>The keeper's latest watchdog status, or null if it has reported none.</summary>
     public KeeperEvent.WatchdogStatus? Watchdog { get; init; }
@@ -77,10 +77,10 @@ internal sealed record HostFacts(string StateDirectory, ConfigurationError? Conf
     public string? ConfigurationText { get; init; }
 
     /// <summary>Users other than its owner may read the configuration file.</summary>
-    public bool IsFileExposed { get; init; }
+    public bool IsConfigReadableByOthers { get; init; }
 
     /// <summary>The metadata query results of the configured fence agents that have responded, by agent name.</summary>
-    public IReadOnlyDictionary<string, AgentQueryResult> Agents { get; init; } = new Dictionary<string, AgentQueryResult>();
+    public IReadOnlyDictionary<string, FenceAgentQueryResult> FenceAgentMetadata { get; init; } = new Dictionary<string, FenceAgentQueryResult>();
 
     /// <summary>The facts of a host that has no problems.</summary>
     public static HostFacts Healthy { get; } = new("", null, null, null);

@@ -20,49 +20,49 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind AddressConflict = new("resource-elsewhere", Critical);
     public static readonly ProblemKind ResourceFailures = new("resource-failures", Note, Warning);
     public static readonly ProblemKind ResourceStopped = new("resource-stopped", Note);
-    public static readonly ProblemKind ResourceHeld = new("resource-held", Note);
+    public static readonly ProblemKind ResourceOnHold = new("resource-held", Note);
     public static readonly ProblemKind UnmanagedInstance = new("resource-beside", Warning);
-    public static readonly ProblemKind ServedTwice = new("served-twice", Warning);
-    public static readonly ProblemKind StartsByItself = new("starts-by-itself", Note);
-    public static readonly ProblemKind FenceDevice = new("fence-device", Warning);
-    public static readonly ProblemKind FenceMissing = new("fence-missing", Note);
-    public static readonly ProblemKind FenceRunning = new("fence-running", Warning);
-    public static readonly ProblemKind FenceLimit = new("fence-limit", Warning);
+    public static readonly ProblemKind PossibleSplitBrain = new("served-twice", Warning);
+    public static readonly ProblemKind ServiceStartsAutomatically = new("starts-by-itself", Note);
+    public static readonly ProblemKind FenceDeviceFaulty = new("fence-device", Warning);
+    public static readonly ProblemKind FencingNotConfigured = new("fence-missing", Note);
+    public static readonly ProblemKind FencingInProgress = new("fence-running", Warning);
+    public static readonly ProblemKind FencingLimitReached = new("fence-limit", Warning);
     public static readonly ProblemKind FenceTimeout = new("fence-timeout", Warning);
     public static readonly ProblemKind FenceUnsafe = new("fence-unsafe", Warning);
-    public static readonly ProblemKind FenceShared = new("fence-shared", Warning);
-    public static readonly ProblemKind FenceSecret = new("fence-secret", Warning);
+    public static readonly ProblemKind FenceDeviceShared = new("fence-shared", Warning);
+    public static readonly ProblemKind FenceSecretExposed = new("fence-secret", Warning);
     public static readonly ProblemKind FenceAfter = new("fence-after", Note);
-    public static readonly ProblemKind MachineOff = new("machine-off", Note);
-    public static readonly ProblemKind Watchdog = new("watchdog", Warning);
+    public static readonly ProblemKind NodeFencedAndOff = new("machine-off", Note);
+    public static readonly ProblemKind WatchdogUnusable = new("watchdog", Warning);
     public static readonly ProblemKind NodeLost = new("node-lost", Warning);
     public static readonly ProblemKind NodeFrozen = new("node-frozen", Warning);
-    public static readonly ProblemKind NodeDeaf = new("node-deaf", Warning);
-    public static readonly ProblemKind NodeUnheard = new("node-unheard", Warning);
-    public static readonly ProblemKind NodeHeldOut = new("node-held-out", Warning);
-    public static readonly ProblemKind NodeTwins = new("node-twins", Warning);
+    public static readonly ProblemKind NodeReceivesNothing = new("node-deaf", Warning);
+    public static readonly ProblemKind NodePairDisconnected = new("node-unheard", Warning);
+    public static readonly ProblemKind NodeNotAdmitted = new("node-held-out", Warning);
+    public static readonly ProblemKind DuplicateNodeId = new("node-twins", Warning);
     public static readonly ProblemKind WrongKey = new("wrong-key", Warning);
     public static readonly ProblemKind Standby = new("node-standby", Note);
     public static readonly ProblemKind KeeperMissing = new("keeper-missing", Warning, Critical);
     public static readonly ProblemKind KeeperVersion = new("keeper-version", Note);
 
     /// <summary>The <c>nft</c> tool is missing. Only nodes that run an older version report this kind.</summary>
-    public static readonly ProblemKind PacketFilter = new("packet-filter", Warning);
+    public static readonly ProblemKind NftToolMissing = new("packet-filter", Warning);
     public static readonly ProblemKind LinkDown = new("link-down", Warning);
-    public static readonly ProblemKind LinkNarrow = new("link-narrow", Note);
+    public static readonly ProblemKind LinkLowMtu = new("link-narrow", Note);
     public static readonly ProblemKind Witness = new("witness", Warning);
     public static readonly ProblemKind DiskFull = new("disk-full", Warning);
     public static readonly ProblemKind DiskLow = new("disk-low", Warning);
     public static readonly ProblemKind DiskFailing = new("disk-failing", Warning);
     public static readonly ProblemKind ConfigurationFileError = new("file-mistake", Warning);
-    public static readonly ProblemKind Configuration = new("configuration", Note);
+    public static readonly ProblemKind ConfigurationNotApplied = new("configuration", Note);
     public static readonly ProblemKind RestartNeeded = new("restart-needed", Note);
-    public static readonly ProblemKind ResourcesDiffer = new("resources-differ", Note, Critical);
-    public static readonly ProblemKind Certificate = new("certificate", Warning, Note);
-    public static readonly ProblemKind Clock = new("clock", Warning);
-    public static readonly ProblemKind Upgrade = new("upgrade", Note, Warning);
-    public static readonly ProblemKind Versions = new("versions", Note);
-    public static readonly ProblemKind Stalls = new("stalls", Note);
+    public static readonly ProblemKind ResourcesSectionMismatch = new("resources-differ", Note, Critical);
+    public static readonly ProblemKind CertificateExpiring = new("certificate", Warning, Note);
+    public static readonly ProblemKind ClockSkew = new("clock", Warning);
+    public static readonly ProblemKind UpgradeIncomplete = new("upgrade", Note, Warning);
+    public static readonly ProblemKind MixedVersions = new("versions", Note);
+    public static readonly ProblemKind RingThreadStalls = new("stalls", Note);
     public static readonly ProblemKind ClientSlow = new("client-slow", Note);
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
@@ -76,10 +76,10 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     /// <summary>All problem kinds that this version defines.</summary>
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
-        NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures, ResourceStopped, ResourceHeld, UnmanagedInstance, ServedTwice, StartsByItself,
-        FenceDevice, FenceMissing, FenceRunning, FenceLimit, FenceTimeout, FenceUnsafe, FenceShared, FenceSecret, FenceAfter,
-        MachineOff, Watchdog,
-        NodeLost, NodeFrozen, NodeDeaf, NodeUnheard, NodeHeldOut, NodeTwins, WrongKey, Standby, KeeperMissing, KeeperVersion, PacketFilter, LinkDown, LinkNarrow, Witness,
-        DiskFull, DiskLow, DiskFailing, ConfigurationFileError, Configuration, RestartNeeded, ResourcesDiffer, Certificate, Clock, Upgrade, Versions, Stalls, ClientSlow, FaultInjection, ReportUnreadable,
+        NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures, ResourceStopped, ResourceOnHold, UnmanagedInstance, PossibleSplitBrain, ServiceStartsAutomatically,
+        FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared, FenceSecretExposed, FenceAfter,
+        NodeFencedAndOff, WatchdogUnusable,
+        NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
+        DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, RestartNeeded, ResourcesSectionMismatch, CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];
 }

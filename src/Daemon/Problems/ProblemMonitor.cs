@@ -19,7 +19,7 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The number of ticks between unconditional evaluations. They are needed because clocks and certificates send no change notifications.</summary>
-    private const int IdleTicks = 20;
+    private const int TicksPerForcedEvaluation = 20;
 
     private readonly NextFailureForecaster _forecaster = new(host, time);
 
@@ -28,7 +28,7 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
     public async Task<StatusInputs> GetStatusAsync(CancellationToken cancellationToken)
     {
         var facts = await collectFacts(cancellationToken);
-        var problems = registry.Update(ProblemDetectors.DetectAll(facts));
+        var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
         return new StatusInputs(facts.Ring, facts.IsFresh, problems, await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: false, cancellationToken));
     }
 
@@ -51,7 +51,7 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
                     registry.NotifyChanged();
                 }
 
-                if (registry.ConsumeChange() || tick % IdleTicks == 0) await EvaluateAsync(cancellationToken);
+                if (registry.ConsumeChangeFlag() || tick % TicksPerForcedEvaluation == 0) await EvaluateAsync(cancellationToken);
                 await timer.WaitForNextTickAsync(cancellationToken);
             }
         }
@@ -65,9 +65,9 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
     {
         var facts = await collectFacts(cancellationToken);
         var detected = ProblemDetectors.DetectAll(facts);
-        var problems = registry.Update(detected);
-        if (registry.BuildReport(detected) is { } report && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken)) registry.ScheduleRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
-        file?.SaveIfChanged(registry.Hidden);
+        var problems = registry.RebuildProblemList(detected);
+        if (registry.BuildReport(detected) is { } report && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken)) registry.ScheduleReportRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
+        file?.SaveIfChanged(registry.HiddenEntries);
         await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: true, cancellationToken);
     }
 

@@ -19,15 +19,15 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
 
     private readonly Lock _gate = new();
     private readonly HiddenProblems _hidden = new();
-    private readonly Dictionary<string, long> _firstSeen = [];   // by problem id: when this node first detected it
+    private readonly Dictionary<string, long> _firstSeenAtById = [];   // by problem id: when this node first detected it
     private readonly Dictionary<NodeId, MemberProblemReport> _memberReports = [];
     private readonly ConcurrentDictionary<NodeId, (byte[] Report, long At, DateTimeOffset Clock)> _unparsedReports = [];   // each member's latest report that has not been parsed yet
-    private readonly long _start = time.GetTimestamp();
+    private readonly long _startTimestamp = time.GetTimestamp();
     private IReadOnlyCollection<NodeId> _members = [];
     private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
     private bool _mustReport = true;
     private bool _hasChanged;
-    private int _changes;
+    private int _changeCount;
     private string _lastReportFingerprint = "";
     private DateTimeOffset _lastReportedClock;
 
@@ -35,7 +35,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     public IReadOnlyList<V1.Problem> Problems => Volatile.Read(ref _problems);
 
     /// <summary>The entries for hidden problems, to be saved for the next daemon run.</summary>
-    public IReadOnlyList<HiddenProblem> Hidden
+    public IReadOnlyList<HiddenProblem> HiddenEntries
     {
         get
         {
@@ -56,14 +56,14 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     public void NotifyChanged()
     {
         Volatile.Write(ref _hasChanged, true);
-        Interlocked.Increment(ref _changes);
+        Interlocked.Increment(ref _changeCount);
     }
 
     /// <summary>The number of changes signalled so far.</summary>
-    public int ChangeCount => Volatile.Read(ref _changes);
+    public int ChangeCount => Volatile.Read(ref _changeCount);
 
     /// <summary>Returns true if a change was signalled since the last call, and resets the flag.</summary>
-    public bool ConsumeChange() => Interlocked.Exchange(ref _hasChanged, false);
+    public bool ConsumeChangeFlag() => Interlocked.Exchange(ref _hasChanged, false);
 
     /// <summary>Sets the current members and schedules a new report, because joining nodes have not seen earlier ones. Called on the ring thread.</summary>
     public void SetMembers(IReadOnlyCollection<NodeId> members)
@@ -105,7 +105,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     }
 
     /// <summary>Rebuilds the list from the locally detected problems and the members' latest reports.</summary>
-    public IReadOnlyList<V1.Problem> Update(IReadOnlyCollection<Problem> detected)
+    public IReadOnlyList<V1.Problem> RebuildProblemList(IReadOnlyCollection<Problem> detected)
     {
         lock (_gate)
         {
@@ -114,10 +114,10 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             var all = detected.ToDictionary(static problem => problem.Id, problem => new ProblemCandidate(ToProto(problem), self, problem.IsObservedLocally));
             foreach (var (node, reported) in _memberReports)
             {
-                foreach (var problem in reported.Problems) Merge(all, node, problem, time.GetElapsedTime(reported.ReceivedAt));
+                foreach (var problem in reported.Problems) MergeReportedProblem(all, node, problem, time.GetElapsedTime(reported.ReceivedAt));
             }
 
-            foreach (var resolved in _firstSeen.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeen.Remove(resolved);
+            foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
             _hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)_hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
@@ -133,7 +133,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
         {
             var localProblems = detected.Where(static problem => problem.IsObservedLocally).OrderByDescending(static problem => problem.Level).Take(ReportedProblemsMax).Select(ToProto).ToList();
             var fingerprint = string.Join('\n', localProblems.Select(static problem => $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}"));
-            var clock = time.GetUtcNow() - time.GetElapsedTime(_start);   // constant unless the wall clock is adjusted
+            var clock = time.GetUtcNow() - time.GetElapsedTime(_startTimestamp);   // constant unless the wall clock is adjusted
             if (!Volatile.Read(ref _mustReport) && fingerprint == _lastReportFingerprint && (clock - _lastReportedClock).Duration() < ClockAdjustmentThreshold) return null;
             Volatile.Write(ref _mustReport, false);
             (_lastReportFingerprint, _lastReportedClock) = (fingerprint, clock);
@@ -143,7 +143,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
 
     /// <summary>Schedules another attempt after a report could not be sent.</summary>
     /// <param name="retrySoon">True to retry promptly, because the ring is only re-forming. False if older members prevent reports, which may last for days.</param>
-    public void ScheduleRetry(bool retrySoon)
+    public void ScheduleReportRetry(bool retrySoon)
     {
         Volatile.Write(ref _mustReport, true);
         if (retrySoon) NotifyChanged();
@@ -166,7 +166,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
 
     private V1.Problem ToProto(Problem problem)
     {
-        if (!_firstSeen.TryGetValue(problem.Id, out var since)) _firstSeen[problem.Id] = since = time.GetTimestamp();
+        if (!_firstSeenAtById.TryGetValue(problem.Id, out var since)) _firstSeenAtById[problem.Id] = since = time.GetTimestamp();
         var duration = problem.Duration ?? time.GetElapsedTime(since);
         return MemberProblemReport.Sanitize(new V1.Problem
         {
@@ -176,15 +176,15 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             About = problem.Subject,
             Text = problem.Text,
             Next = problem.NextStep,
-            Command = problem.Command,
-            On = problem.RunOnNode,
+            Command = problem.SuggestedCommand,
+            On = problem.NodeToRunCommandOn,
             ToldBy = { self.Value },
         });
     }
 
     /// <summary>Merges a reported problem into the list, so that all members show the same text for it.</summary>
     /// <remarks>A direct observer's text wins over an inferred one. Among direct observers, the highest level wins, then the lowest node id.</remarks>
-    private static void Merge(Dictionary<string, ProblemCandidate> all, NodeId node, V1.Problem reported, TimeSpan age)
+    private static void MergeReportedProblem(Dictionary<string, ProblemCandidate> all, NodeId node, V1.Problem reported, TimeSpan age)
     {
         var problem = reported.Clone();
         problem.SinceMs += (long)age.TotalMilliseconds;

@@ -19,9 +19,9 @@ internal static class ResourceProblems
     {
         var name = resource.Spec.Name;
         if (resource.IsHandsOff)
-            yield return new Problem(ProblemKind.ResourceHeld, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.", "Release the hold to let the cluster manage it again.") { Command = $"mbr resource release {name}" };
+            yield return new Problem(ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.", "Release the hold to let the cluster manage it again.") { SuggestedCommand = $"mbr resource release {name}" };
         if (resource is { IsStopped: true, State: not (ResourceState.Stopping or ResourceState.Unknown) })
-            yield return new Problem(ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.", "Start it again when it is needed.") { Command = $"mbr resource start {name}" };
+            yield return new Problem(ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.", "Start it again when it is needed.") { SuggestedCommand = $"mbr resource start {name}" };
         else if (DetectStateProblem(facts, resource) is { } down)
             yield return down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
@@ -33,7 +33,7 @@ internal static class ResourceProblems
     private static Problem? DetectStateProblem(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
-        var reason = facts.Formatter.WithNames(resource.Reason);
+        var reason = facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason);
         var owner = resource.Owner is { } node ? facts.NameOf(node) : "";
         switch (resource.State)
         {
@@ -60,7 +60,7 @@ internal static class ResourceProblems
         if (resource.LostWith is not { } lost || !resource.NeedsOperator) return problem;
         var node = facts.NameOf(lost);
         var canBeFenced = facts.Resources!.State.Machines.Any(machine => machine.Node == lost && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero));   // not null: the resource came from this state
-        return problem with { NextStep = canBeFenced ? $"Check the host of {node} and power it off manually if it is on. Confirm that it is down only when you are certain." : $"Bring {node} back, or confirm that it is down. Confirm only when you are certain that its host is powered off.", Command = $"mbr node confirm-down {node}" };
+        return problem with { NextStep = canBeFenced ? $"Check the host of {node} and power it off manually if it is on. Confirm that it is down only when you are certain." : $"Bring {node} back, or confirm that it is down. Confirm only when you are certain that its host is powered off.", SuggestedCommand = $"mbr node confirm-down {node}" };
     }
 
     /// <summary>Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit.</summary>
@@ -77,22 +77,22 @@ internal static class ResourceProblems
     private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
         var failures = resource.Failures.OrderBy(static failure => failure.Value.Count).ToList();
-        if (failures.Count == 0) return $"failed: {facts.Formatter.WithNames(resource.Reason)}";
-        var last = facts.Formatter.WithNames(failures[^1].Value.Reason).TrimEnd('.');
-        return $"failed on {Names.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
+        if (failures.Count == 0) return $"failed: {facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason)}";
+        var last = facts.Formatter.ReplaceNodeIdsWithNames(failures[^1].Value.Reason).TrimEnd('.');
+        return $"failed on {NameListFormatter.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
     }
 
     private static Problem CreateUnmanagedInstanceProblem(ProblemFacts facts, ResourceStatus resource, string node) => new(
         ProblemKind.UnmanagedInstance, resource.Spec.Name, $"{resource.Spec.Name} is also running on {node}, where the cluster did not start it.", $"Stop it on {node} and disable its automatic start there.")
     {
-        Command = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
-        RunOnNode = node,
+        SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
+        NodeToRunCommandOn = node,
     };
 
     private static Problem CreateSplitBrainProblem(ProblemFacts facts, string name, string owner)
     {
         var others = facts.Configuration.Nodes.Select(static node => node.Name).Where(node => node != owner).ToList();
-        return new Problem(ProblemKind.ServedTwice, name, $"Possible split brain: {name} may be running on both {owner} and {Names.Join(others, "or")}. They cannot reach each other, and split: serve-both allows both to run it.", "Repair the network between them. When they reconnect, only one keeps the service.");
+        return new Problem(ProblemKind.PossibleSplitBrain, name, $"Possible split brain: {name} may be running on both {owner} and {NameListFormatter.Join(others, "or")}. They cannot reach each other, and split: serve-both allows both to run it.", "Repair the network between them. When they reconnect, only one keeps the service.");
     }
 
     /// <summary>Returns the advice for a failed resource. For a systemd unit it points to the journal, which holds the program's output.</summary>
@@ -104,8 +104,8 @@ internal static class ResourceProblems
     {
         var isMasked = resource.Failures.Count > 0 && resource.Failures.MaxBy(static failure => failure.Value.Count).Value.Reason.Contains("masked", StringComparison.Ordinal);
         return isMasked && FindSystemdUnit(resource) is { } unit
-            ? problem with { NextStep = "Unmask the systemd unit, then clear the failures.", Command = $"systemctl unmask {unit} && mbr resource clear {resource.Spec.Name}", RunOnNode = FindNodeWithMostFailures(facts, resource) }
-            : problem with { Command = $"mbr resource clear {resource.Spec.Name}" };
+            ? problem with { NextStep = "Unmask the systemd unit, then clear the failures.", SuggestedCommand = $"systemctl unmask {unit} && mbr resource clear {resource.Spec.Name}", NodeToRunCommandOn = FindNodeWithMostFailures(facts, resource) }
+            : problem with { SuggestedCommand = $"mbr resource clear {resource.Spec.Name}" };
     }
 
     private static string FindNodeWithMostFailures(ProblemFacts facts, ResourceStatus resource) => facts.NameOf(resource.Failures.MaxBy(static failure => failure.Value.Count).Key);

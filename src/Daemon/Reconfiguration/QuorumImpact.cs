@@ -19,7 +19,7 @@ internal static class QuorumImpact
         List<NodeConfiguration> absent = [.. file.Nodes.Where(node => node.Votes > 0 && !currentVoters.Contains(node.Id) && !running.Contains(node.Id))];
         if (absent.Count == 0) return "";
         var names = string.Join(", ", absent.Select(static node => node.Name));
-        var full = QuorumRule.DecideWithAllPresent(file.QuorumOptions(file.Nodes[0].Id));
+        var full = QuorumRule.DecideWithAllPresent(file.CreateQuorumOptions(file.Nodes[0].Id));
         var votes = file.Nodes.Where(node => running.Contains(node.Id)).Aggregate(file.Quorum.Witness?.Votes ?? 0, static (sum, node) => sum + node.Votes);
         var consequence = votes < full.Needed ? "the change waits until enough nodes are running"
             : votes == full.Needed ? "one more node failure would lose quorum"
@@ -35,7 +35,7 @@ internal static class QuorumImpact
     public static string? CheckWitnessReplacement(ClusterConfiguration file, ClusterConfiguration active, IReadOnlyCollection<NodeId> running)
     {
         if (file.Quorum.Witness is not { } next || active.Quorum.Witness is not { } now || DescribeWitness(next) == DescribeWitness(now)) return null;
-        var full = QuorumRule.DecideWithAllPresent(file.QuorumOptions(file.Nodes[0].Id));
+        var full = QuorumRule.DecideWithAllPresent(file.CreateQuorumOptions(file.Nodes[0].Id));
         var votes = file.Nodes.Where(node => running.Contains(node.Id)).Aggregate(0UL, static (sum, node) => sum + node.Votes);
         return votes >= full.Needed ? null : string.Create(CultureInfo.InvariantCulture,
             $"is {DescribeWitness(next)}, but the running nodes currently depend on the votes of {DescribeWitness(now)}. They have {votes} of the {full.Needed} votes needed, and would lose quorum until the new witness accepts them. Nothing was changed. Bring the missing nodes back first.");

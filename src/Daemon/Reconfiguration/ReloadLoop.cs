@@ -8,7 +8,7 @@ namespace Membership.Daemon.Reconfiguration;
 /// <param name="signals">Signals when to reload.</param>
 /// <param name="reload">Reads and applies the files.</param>
 /// <param name="logger">Logs the result.</param>
-internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationReload reload, ILogger logger)
+internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationReloader reload, ILogger logger)
 {
     /// <summary>Handles reload requests until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -29,7 +29,7 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
     /// <summary>Reads the key file independently of the configuration file, so that keys can be rotated while the configuration is being edited.</summary>
     private IReadOnlyList<ClusterKey>? ReadKeys()
     {
-        var keys = ConfigurationReload.ReadKeys(reload.KeyFilePath, out var errors);
+        var keys = ConfigurationReloader.ReadKeys(reload.KeyFilePath, out var errors);
         foreach (var error in errors) Log.KeysNotReloaded(logger, error.ToString());
         return keys;
     }
@@ -38,7 +38,7 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
     {
         foreach (var error in response.Mistakes) Log.ConfigurationReloadFailed(logger, error.Message);
         if (response.Mistakes.Count > 0) return;
-        var file = reload.File.File;
+        var file = reload.LastValidFile.FilePath;
         var (restart, cluster) = (ListChangedSettings(response, needsRestart: true), ListChangedSettings(response, needsRestart: false));
         Log.ConfigurationReloaded(logger, file, cluster.Length == 0 ? "it matches the active configuration" : $"it differs from the active configuration: {cluster}");
         if (restart.Length > 0) Log.ConfigurationNeedsRestart(logger, file, restart);

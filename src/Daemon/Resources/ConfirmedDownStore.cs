@@ -41,16 +41,16 @@ internal sealed class ConfirmedDownStore : IDisposable
         _page = _file.CreateViewAccessor(0, PageBytes);
         var storedIdentity = new byte[bootIdentity.Length];
         _page.ReadArray(BootIdentityOffset, storedIdentity, 0, storedIdentity.Length);
-        if (storedIdentity.SequenceEqual(bootIdentity)) Recovered = Read();
+        if (storedIdentity.SequenceEqual(bootIdentity)) RecoveredConfirmations = Read();
         Write([]);
         _page.WriteArray(BootIdentityOffset, bootIdentity, 0, bootIdentity.Length);
     }
 
     /// <summary>The confirmations that an earlier daemon run stored during the current boot of this host.</summary>
-    public IReadOnlyList<Absence> Recovered { get; } = [];
+    public IReadOnlyList<Absence> RecoveredConfirmations { get; } = [];
 
     /// <summary>Returns an id for the current boot: the kernel's boot id plus the start time of PID 1, which distinguishes container restarts.</summary>
-    public static byte[] GetBootIdentity()
+    public static byte[] GetHostBootId()
     {
         var boot = Guid.Parse(File.ReadAllText("/proc/sys/kernel/random/boot_id")).ToByteArray();
         var status = File.ReadAllText("/proc/1/stat");

@@ -17,7 +17,7 @@ internal sealed class FenceTaskQueue
 
     /// <summary>Queues a fencing task. Called on the ring thread.</summary>
     /// <param name="leaseLapseCount">The lapse count of the lease under which the task is issued, or null if the task needs no lease.</param>
-    public void Enqueue(PowerOrder order, long? leaseLapseCount) => _queue.Writer.TryWrite(new FenceTask(order, LeasePage.Now + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
+    public void Enqueue(PowerOrder order, long? leaseLapseCount) => _queue.Writer.TryWrite(new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
 
     /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
     public async Task RunAsync(RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, NodeId self, CancellationToken cancellationToken)

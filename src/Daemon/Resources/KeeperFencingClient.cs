@@ -31,26 +31,26 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<FenceDeviceResult?>> _pending = [];   // the result is null if the connection was lost
     private readonly ConcurrentDictionary<string, FenceDeviceResult> _lastResults = [];   // the latest result, by node name
     private readonly ConcurrentDictionary<string, long> _lastResponseAt = [];          // by node name: when its devices last reported a power state
-    private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _send;
+    private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _sendToKeeper;
     private volatile string _unavailableReason = "the local keeper is not connected";
     private ulong _lastRequestNumber;
 
     /// <summary>Tracks fence devices that cut the power after the fencing attempt had ended.</summary>
-    public LatePowerOffs LateOffs { get; } = new(time);
+    public LatePowerOffTracker LatePowerOffs { get; } = new(time);
 
     /// <summary>Called when a keeper has connected and identified itself.</summary>
     /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support fencing.</param>
     public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
     {
         if (send is null) _unavailableReason = "the local keeper is older than the daemon and does not support fence devices. Restart membership-keeper";
-        Volatile.Write(ref _send, send);
+        Volatile.Write(ref _sendToKeeper, send);
     }
 
     /// <summary>Called when the connection to the keeper is lost. Pending requests complete without a result.</summary>
     public void OnDisconnected()
     {
         _unavailableReason = "the local keeper is not connected";
-        Volatile.Write(ref _send, null);
+        Volatile.Write(ref _sendToKeeper, null);
         foreach (var pending in _pending.Values) pending.TrySetResult(null);
     }
 
@@ -68,25 +68,25 @@ internal sealed class KeeperFencingClient(TimeProvider time)
 
     /// <summary>Executes a fence device action on behalf of an operator. Such an action needs no lease.</summary>
     public Task<FenceDeviceResult> ExecuteAsync(NodeConfiguration target, PowerAction action, CancellationToken cancellationToken) =>
-        ExecuteAsync(CreateCommand(target, action, LeasePage.Now + (target.MaxFencingTime.Ticks * TimeSpan.NanosecondsPerTick), null), cancellationToken);
+        ExecuteAsync(CreateCommand(target, action, LeasePage.MonotonicNowNs + (target.MaxFencingTime.Ticks * TimeSpan.NanosecondsPerTick), null), cancellationToken);
 
     /// <summary>Creates a keeper command for a node's fence devices. Its request number is assigned when it is sent.</summary>
-    /// <param name="deadline">The command's deadline, on the clock of <see cref="LeasePage.Now"/>.</param>
+    /// <param name="deadline">The command's deadline, on the clock of <see cref="LeasePage.MonotonicNowNs"/>.</param>
     /// <param name="leaseLapseCount">The lapse count of the lease under which the cluster issues the command, or null if the command needs no lease.</param>
     public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, PowerAction action, long deadline, long? leaseLapseCount) => new(
-        0, target.Name, action, [.. target.Fence.Select(static level => level.Select(ToKeeperDevice).ToList())], deadline, leaseLapseCount);
+        0, target.Name, action, [.. target.FencingLevels.Select(static level => level.Select(ToKeeperDevice).ToList())], deadline, leaseLapseCount);
 
     private static FenceDeviceSpec ToKeeperDevice(FenceDevice device)
     {
         var files = new Dictionary<string, string>(device.SecretFiles);
         if (device.SecretFile is { } file) files[device.SecretFileParameter] = file;
-        files.Remove(FenceAgents.Password, out var password);   // the password has its own field, which older keepers also understand
+        files.Remove(FenceAgents.PasswordParameter, out var password);   // the password has its own field, which older keepers also understand
         return new FenceDeviceSpec(device.Agent, device.Parameters, password, (long)device.OffWithin.TotalMilliseconds)
         {
             SecretFiles = files,
-            SecretParameters = [.. device.Parameters.Keys.Where(FenceAgents.IsSecret)],
+            SecretParameters = [.. device.Parameters.Keys.Where(FenceAgents.IsSecretParameter)],
             NotForStatus = [.. device.Parameters.Keys.Where(static name => FenceAgents.DescribeFalseOffRisk(name) is not null)],
-            Refusal = device.IsAmbiguous ? "it is configured for more than one node, so it might power off the wrong one" : null,
+            Refusal = device.HasAmbiguousTarget ? "it is configured for more than one node, so it might power off the wrong one" : null,
         };
     }
 
@@ -100,10 +100,10 @@ internal sealed class KeeperFencingClient(TimeProvider time)
         {
             // The request is registered before the connection is checked, so that losing the connection always ends the wait.
             // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
-            if (Volatile.Read(ref _send) is not { } send) return CreateUnknownResult(_unavailableReason);
+            if (Volatile.Read(ref _sendToKeeper) is not { } send) return CreateUnknownResult(_unavailableReason);
             var sent = send(command with { Number = number }, cancellationToken).AsTask();
             if (!await sent.WaitAsync(ResponseMargin, time, cancellationToken)) return CreateUnknownResult(_unavailableReason);
-            var remaining = TimeSpan.FromMicroseconds(Math.Max(0, command.Until - LeasePage.Now) / 1000);
+            var remaining = TimeSpan.FromMicroseconds(Math.Max(0, command.Until - LeasePage.MonotonicNowNs) / 1000);
             return await completion.Task.WaitAsync(remaining + ResponseMargin, time, cancellationToken) is { } report ? RecordResult(command, startedAt, report) : CreateUnknownResult("the connection to the local keeper was lost before it responded");
         }
         catch (TimeoutException)
@@ -119,7 +119,7 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     private FenceDeviceResult RecordResult(KeeperCommand.Fence command, long startedAt, FenceDeviceResult report)
     {
         var node = command.Node;
-        LateOffs.Record(command, startedAt, report);
+        LatePowerOffs.RecordFenceResult(command, startedAt, report);
         _lastResults[node] = report;
         if (report.State != PowerState.Unknown) _lastResponseAt[node] = time.GetTimestamp();
         return report;

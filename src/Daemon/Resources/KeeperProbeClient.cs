@@ -13,51 +13,51 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
     /// <summary>Extra time allowed for the keeper's response. The keeper enforces each probe's timeout, so a longer silence means that it is frozen or gone.</summary>
     private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
 
-    private readonly SemaphoreSlim _slots = new(ConcurrencyMax);
-    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<bool?>> _pending = [];
+    private readonly SemaphoreSlim _concurrencySlots = new(ConcurrencyMax);
+    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<bool?>> _pendingProbes = [];
     private readonly TaskCompletionSource _firstConnection = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _send;
+    private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _sendToKeeper;
     private ulong _lastRequestNumber;
 
     /// <summary>Completes when a keeper first connects and identifies itself.</summary>
     public Task FirstConnection => _firstConnection.Task;
 
     /// <summary>True if the most recently connected keeper is too old to support probes.</summary>
-    public bool IsUnsupported { get; private set; }
+    public bool IsKeeperTooOldForProbes { get; private set; }
 
     /// <summary>Called when a keeper has connected and identified itself.</summary>
     /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support probes.</param>
     public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
     {
-        IsUnsupported = send is null;
-        Volatile.Write(ref _send, send);
+        IsKeeperTooOldForProbes = send is null;
+        Volatile.Write(ref _sendToKeeper, send);
         _firstConnection.TrySetResult();
     }
 
     /// <summary>Called when the connection to the keeper is lost. Pending probes complete with an unknown result.</summary>
     public void OnDisconnected()
     {
-        Volatile.Write(ref _send, null);
-        foreach (var pending in _pending.Values) pending.TrySetResult(null);
+        Volatile.Write(ref _sendToKeeper, null);
+        foreach (var pending in _pendingProbes.Values) pending.TrySetResult(null);
     }
 
     /// <summary>Completes the pending probe that a keeper response belongs to.</summary>
     public void HandleResponse(KeeperEvent.ProbeResult probed)
     {
-        if (_pending.TryGetValue(probed.Number, out var pending)) pending.TrySetResult(probed.Succeeded);
+        if (_pendingProbes.TryGetValue(probed.Number, out var pending)) pending.TrySetResult(probed.Succeeded);
     }
 
     /// <summary>Runs a command and returns whether it exits with code 0 within the timeout, or null if the result is unknown.</summary>
     public async Task<bool?> RunProbeAsync(IReadOnlyList<string> command, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        await _slots.WaitAsync(cancellationToken);
+        await _concurrencySlots.WaitAsync(cancellationToken);
         var number = Interlocked.Increment(ref _lastRequestNumber);
-        var completion = _pending[number] = new TaskCompletionSource<bool?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = _pendingProbes[number] = new TaskCompletionSource<bool?>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
             // The request is registered before the connection is checked, so that losing the connection always ends the wait.
             // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
-            if (Volatile.Read(ref _send) is not { } send) return null;
+            if (Volatile.Read(ref _sendToKeeper) is not { } send) return null;
             var sent = send(new KeeperCommand.Probe(number, command, (long)timeout.TotalMilliseconds), cancellationToken).AsTask();
             return await sent.WaitAsync(ResponseMargin, time, cancellationToken) ? await completion.Task.WaitAsync(timeout + ResponseMargin, time, cancellationToken) : null;
         }
@@ -67,10 +67,10 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
         }
         finally
         {
-            _pending.TryRemove(number, out _);
-            _slots.Release();
+            _pendingProbes.TryRemove(number, out _);
+            _concurrencySlots.Release();
         }
     }
 
-    public void Dispose() => _slots.Dispose();
+    public void Dispose() => _concurrencySlots.Dispose();
 }

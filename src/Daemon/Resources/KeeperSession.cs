@@ -21,7 +21,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="logger">Logs when the keeper connects and disconnects.</param>
 /// <param name="time">The clock that schedules reconnection attempts.</param>
 internal sealed class KeeperSession(
-    string directory, string node, NodeId self, string incarnationId, RingHost host, ResourceFeed feed, Func<WatchdogConfiguration?> watchdog, KeeperLauncher? launcher, ILogger logger, TimeProvider time)
+    string directory, string node, NodeId self, string incarnationId, RingHost host, ResourceOutputRouter feed, Func<WatchdogConfiguration?> watchdog, KeeperLauncher? launcher, ILogger logger, TimeProvider time)
 {
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
@@ -32,7 +32,7 @@ internal sealed class KeeperSession(
     /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
     private static readonly TimeSpan FirstScanTimeout = TimeSpan.FromSeconds(1);
 
-    private long _lostAt;
+    private long _connectionLostAt;
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
     /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
@@ -40,14 +40,14 @@ internal sealed class KeeperSession(
     {
         try
         {
-            _lostAt = time.GetTimestamp();
+            _connectionLostAt = time.GetTimestamp();
             while (true)
             {
                 if (await RunConnectionAsync(cancellationToken))
                 {
                     feed.SetKeeperStatus(false);
                     KeeperSessionLog.ConnectionLost(logger, node, directory);
-                    (_lostAt, _isUnresponsive) = (time.GetTimestamp(), false);
+                    (_connectionLostAt, _isUnresponsive) = (time.GetTimestamp(), false);
                 }
                 else if (RemainingGracePeriod <= TimeSpan.Zero) await ReportUnresponsiveAsync(cancellationToken);
 
@@ -62,7 +62,7 @@ internal sealed class KeeperSession(
     }
 
     /// <summary>The time left before a silent keeper counts as unresponsive.</summary>
-    private TimeSpan RemainingGracePeriod => UnresponsiveAfter - time.GetElapsedTime(_lostAt);
+    private TimeSpan RemainingGracePeriod => UnresponsiveAfter - time.GetElapsedTime(_connectionLostAt);
 
     private async Task ReportUnresponsiveAsync(CancellationToken cancellationToken)
     {
@@ -92,25 +92,25 @@ internal sealed class KeeperSession(
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var sending = ForwardCommandsAsync(link, commands, ended.Token);
             var scanner = new UnmanagedResourceScanner(node, link, host, feed, time);
-            var watchdogController = new KeeperWatchdog(node, link, host, feed, watchdog, logger, time);
+            var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
             var next = events.MoveNextAsync().AsTask();
-            if (!await ArrivesInTimeAsync(next, ended.Token)) await ReportUnresponsiveAsync(cancellationToken);
+            if (!await FirstMessageArrivesInTimeAsync(next, ended.Token)) await ReportUnresponsiveAsync(cancellationToken);
             for (; await next; next = events.MoveNextAsync().AsTask())
             {
                 feed.RecordKeeperMessage();
                 handshakeCompleted |= events.Current is KeeperEvent.Inventory;
                 if (events.Current is KeeperEvent.Inventory first)
                 {
-                    feed.Probes.OnConnected(first.Version is null ? null : link.SendAsync);
-                    feed.Fencing.OnConnected(first.Fences ? link.SendAsync : null);
+                    feed.ProbeClient.OnConnected(first.Version is null ? null : link.SendAsync);
+                    feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
                 }
 
                 if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));   // not awaited, so that keeper events are still processed meanwhile
-                else if (events.Current is KeeperEvent.ProbeResult probed) feed.Probes.HandleResponse(probed);
-                else if (events.Current is KeeperEvent.FenceResult powered) feed.Fencing.HandleResponse(powered);
+                else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
+                else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
                 else if (events.Current is KeeperEvent.ScanResult seen) await scanner.HandleResultAsync(seen, cancellationToken);
                 else if (events.Current is KeeperEvent.WatchdogStatus guarded) await watchdogController.HandleStatusAsync(guarded, cancellationToken);
                 else if (events.Current is KeeperEvent.Inventory { Version: not null } holding)
@@ -121,8 +121,8 @@ internal sealed class KeeperSession(
                 else await HandleEventAsync(events.Current, cancellationToken);
             }
 
-            feed.Probes.OnDisconnected();
-            feed.Fencing.OnDisconnected();
+            feed.ProbeClient.OnDisconnected();
+            feed.FencingClient.OnDisconnected();
             await ended.CancelAsync();
             await Task.WhenAll(work);
             await host.InvokeAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);   // must follow this connection's last event and precede the next connection's first command
@@ -133,12 +133,12 @@ internal sealed class KeeperSession(
     /// <summary>Makes a failure of the task stop the daemon immediately. The task is otherwise awaited only when the connection ends, which may never happen.</summary>
     private static Task StopDaemonOnFailure(Task work)
     {
-        work.StopOnFailure("the session with the keeper");
+        work.StopProcessOnFailure("the session with the keeper");
         return work;
     }
 
     /// <summary>Returns true if a connection's first message arrives before the keeper counts as unresponsive. A frozen keeper accepts connections but sends nothing until it resumes.</summary>
-    private async Task<bool> ArrivesInTimeAsync(Task first, CancellationToken cancellationToken)
+    private async Task<bool> FirstMessageArrivesInTimeAsync(Task first, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var timeout = Task.Delay(RemainingGracePeriod > TimeSpan.Zero ? RemainingGracePeriod : TimeSpan.Zero, time, limit.Token);
@@ -175,7 +175,7 @@ internal sealed class KeeperSession(
         {
             KeeperSessionLog.ShuttingDown(logger, node);
             await host.InvokeAsync(loop => loop.Node.OnKeeperLeaves(loop.Now, loop), cancellationToken);
-            await feed.WaitUntilReleasedAsync(host, cancellationToken);
+            await feed.WaitUntilResourcesStoppedAsync(host, cancellationToken);
             await link.SendAsync(new KeeperCommand.Leave(), cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
@@ -188,7 +188,7 @@ internal sealed class KeeperSession(
     /// <remarks>
     /// If the keeper holds nothing, as after a reboot, this first waits for the scan for unmanaged resources and for the watchdog to be armed, so that nothing starts elsewhere before those results are known. If the keeper holds resources, they are reported immediately, before their lease expires.
     /// </remarks>
-    private async Task CompleteHandshakeAsync(KeeperEvent.Inventory holding, KeeperWatchdog watchdogController, Task first, CancellationToken cancellationToken)
+    private async Task CompleteHandshakeAsync(KeeperEvent.Inventory holding, KeeperWatchdogClient watchdogController, Task first, CancellationToken cancellationToken)
     {
         try
         {
@@ -233,7 +233,7 @@ internal sealed class KeeperSession(
         foreach (var resource in holding.Resources.Where(resource => !IsActive(resource)))
             loop.Node.OnResourceEnded(loop.Now, CreateEndedOperation(resource.Name, resource.Hold, resource.State == HeldState.Failed, resource.LeaseEnded, resource.Reason), loop);
         var held = holding.Resources.Where(IsActive).Select(resource => new Failover.HeldResource(self, resource.Name, resource.Hold, resource.State == HeldState.Running) { IsExclusive = resource.Exclusive });
-        loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.Held ?? []], loop);
+        loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
         foreach (var confirmation in feed.TakeRecoveredConfirmations()) loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false), loop);
     }
 

@@ -25,7 +25,7 @@ internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperP
             while (true)
             {
                 var probes = (states.Current?.State.Resources ?? []).SelectMany(static resource => resource.Spec.Probes).Distinct().Order(StringComparer.Ordinal).ToList();
-                if (probes.Count > 0 || _tracker.Failed.Count > 0) await ProbeAsync(probes, cancellationToken);
+                if (probes.Count > 0 || _tracker.FailedProbes.Count > 0) await RunProbeRoundAsync(probes, cancellationToken);
                 await Task.Delay(Interval, time, cancellationToken);
             }
         }
@@ -35,15 +35,15 @@ internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperP
         }
     }
 
-    private async Task ProbeAsync(List<string> probes, CancellationToken cancellationToken)
+    private async Task RunProbeRoundAsync(List<string> probes, CancellationToken cancellationToken)
     {
-        if (!_tracker.Update(await Task.WhenAll(probes.Select(async probe => (probe, await FailsAsync(probe, cancellationToken)))))) return;
-        var failed = _tracker.Failed;
+        if (!_tracker.ApplyProbeResults(await Task.WhenAll(probes.Select(async probe => (probe, await IsProbeFailingAsync(probe, cancellationToken)))))) return;
+        var failed = _tracker.FailedProbes;
         await host.InvokeAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 
     /// <summary>Returns whether a probe fails, or null if the keeper is disconnected or frozen. With a keeper too old to support probes, the daemon runs the probe itself.</summary>
-    private async Task<bool?> FailsAsync(string probe, CancellationToken cancellationToken) => keeper.IsUnsupported
+    private async Task<bool?> IsProbeFailingAsync(string probe, CancellationToken cancellationToken) => keeper.IsKeeperTooOldForProbes
         ? await HeuristicsRunner.RunAsync(new HeuristicsOptions([probe.Split(' ')], Timeout), time, cancellationToken) is not null
         : !await keeper.RunProbeAsync(probe.Split(' '), Timeout, cancellationToken);
 }

@@ -15,7 +15,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="mapper">Converts the resource state to API messages.</param>
-internal sealed class ResourceApi(ResourceOperations operations, CurrentConfiguration configuration, ResourceFeed feed, ResourceStateMapper mapper) : Proto.ResourceService.ResourceServiceBase
+internal sealed class ResourceApi(ResourceOperationSubmitter operations, CurrentConfiguration configuration, ResourceOutputRouter feed, ResourceStateMapper mapper) : Proto.ResourceService.ResourceServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
@@ -33,12 +33,12 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
 
     public override async Task WatchResources(Proto.WatchResourcesRequest request, IServerStreamWriter<Proto.WatchResourcesResponse> responseStream, ServerCallContext context)
     {
-        using var open = _watches.Enter();
+        using var open = _watches.AdmitStream();
         while (true)
         {
             var known = Current;
             await responseStream.WriteAsync(new Proto.WatchResourcesResponse { Table = mapper.ToProto(known) }, context.CancellationToken);
-            await feed.States.WaitAsync(known.Revision, context.CancellationToken);
+            await feed.StateHistory.WaitForNewerRevisionAsync(known.Revision, context.CancellationToken);
         }
     }
 
@@ -52,7 +52,7 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
             Proto.ResourceAction.Hold => ResourceAction.Hold,
             Proto.ResourceAction.Release => ResourceAction.Release,
             Proto.ResourceAction.Clear => ResourceAction.Clear,
-            _ => throw ApiErrors.Invalid("RESOURCE_ACTION", "the request does not specify an action for the resource"),
+            _ => throw ApiErrors.InvalidArgument("RESOURCE_ACTION", "the request does not specify an action for the resource"),
         };
         var node = request.Node == 0 ? default : FindNode(request.Node);
         FindResource(request.Name);
@@ -78,12 +78,12 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
 
     public override async Task Serve(IAsyncStreamReader<Proto.ServeRequest> requestStream, IServerStreamWriter<Proto.ServeResponse> responseStream, ServerCallContext context)
     {
-        using var open = _consumerStreams.Enter();
+        using var open = _consumerStreams.AdmitStream();
         var first = await requestStream.MoveNext(context.CancellationToken) ? requestStream.Current.Offer : null;
-        if (first is null) throw ApiErrors.Invalid("NO_OFFER", "the first message of this call must be an offer that names the resource to serve.");
+        if (first is null) throw ApiErrors.InvalidArgument("NO_OFFER", "the first message of this call must be an offer that names the resource to serve.");
         var consumers = GetConsumerHost(first.Name);
         using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var client = new ConsumerClient(first.Name);
+        var client = new ResourceServingClient(first.Name);
         var reading = ReadRequestsAsync(consumers, client, first, requestStream, callCancellation.Token);
         try
         {
@@ -97,11 +97,11 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
         }
     }
 
-    private static async Task ReadRequestsAsync(ConsumerHost consumers, ConsumerClient client, Proto.ServeOffer offer, IAsyncStreamReader<Proto.ServeRequest> requests, CancellationToken cancellationToken)
+    private static async Task ReadRequestsAsync(ConsumerResourceRunner consumers, ResourceServingClient client, Proto.ServeOffer offer, IAsyncStreamReader<Proto.ServeRequest> requests, CancellationToken cancellationToken)
     {
         try
         {
-            await consumers.InvokeAsync((table, time) => table.Offer(client, offer.Hold, time), cancellationToken);
+            await consumers.InvokeAsync((table, time) => table.HandleServeOffer(client, offer.Hold, time), cancellationToken);
             while (await requests.MoveNext(cancellationToken))
             {
                 var request = requests.Current;
@@ -111,15 +111,15 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
         finally
         {
             consumers.RemoveClient(client);
-            client.Complete();
+            client.CompleteResponses();
         }
     }
 
-    private static void HandleRequest(ConsumerTable table, ConsumerClient client, Proto.ServeRequest request, ConsumerTime time)
+    private static void HandleRequest(ConsumerResourceTable table, ResourceServingClient client, Proto.ServeRequest request, LeaseClockReading time)
     {
         switch (request.MessageCase)
         {
-            case Proto.ServeRequest.MessageOneofCase.Ask: table.Renew(client, request.Ask, time); break;
+            case Proto.ServeRequest.MessageOneofCase.Ask: table.HandleRenewalRequest(client, request.Ask, time); break;
             case Proto.ServeRequest.MessageOneofCase.Started: table.HandleStarted(client, request.Started); break;
             case Proto.ServeRequest.MessageOneofCase.Ended: table.HandleEnded(client, request.Ended, time); break;
             default: break;   // ignore message types from a newer client
@@ -127,10 +127,10 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
     }
 
     /// <summary>Checks that a resource is of type consumer and returns the host for such resources. The resource may be in the local configuration before the cluster has agreed on it.</summary>
-    private ConsumerHost GetConsumerHost(string name)
+    private ConsumerResourceRunner GetConsumerHost(string name)
     {
         var type = Current.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Spec.Type ?? configuration.Value.Resources.FirstOrDefault(resource => resource.Name == name)?.Type ?? FindResource(name).Spec.Type;
-        if (type != ResourceTypeNames.Consumer) throw ApiErrors.Invalid("NO_CONSUMER", $"resource {name} is of type {type}, which the cluster starts itself. Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
+        if (type != ResourceTypeNames.Consumer) throw ApiErrors.InvalidArgument("NO_CONSUMER", $"resource {name} is of type {type}, which the cluster starts itself. Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
         return feed.Consumers ?? throw RichError.Of(StatusCode.FailedPrecondition, "NO_RESOURCES_HERE", "this daemon was started with no resources in its configuration. Restart the daemon to serve resources.").ToException();
     }
 

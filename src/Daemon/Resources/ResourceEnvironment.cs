@@ -7,21 +7,21 @@ namespace Membership.Daemon.Resources;
 internal static class ResourceEnvironment
 {
     /// <summary>The environment variable that holds the node name.</summary>
-    public const string Node = "MEMBERSHIP_NODE";
+    public const string NodeNameVariable = "MEMBERSHIP_NODE";
 
     /// <summary>The environment variable that holds the resource name.</summary>
-    public const string Resource = "MEMBERSHIP_RESOURCE";
+    public const string ResourceNameVariable = "MEMBERSHIP_RESOURCE";
 
-    private const string Environment = "environment";   // the key in the resource's settings, spelled as in the configuration file
+    private const string EnvironmentSettingKey = "environment";   // the key in the resource's settings, spelled as in the configuration file
 
     /// <summary>Returns the command with these variables added if it starts a program. They are not in the resource definition, because that must be identical on all nodes.</summary>
     /// <remarks>A variable of the same name in the configuration takes precedence.</remarks>
     public static KeeperCommand AddTo(KeeperCommand command, string node)
     {
         if (command is not KeeperCommand.Start { Type: "process" or "script" or "hook" } start || JsonNode.Parse(start.Settings) is not JsonObject settings) return command;
-        if (settings[Environment] is not JsonObject variables) settings[Environment] = variables = [];
-        if (!variables.ContainsKey(Node)) variables[Node] = node;
-        if (!variables.ContainsKey(Resource)) variables[Resource] = start.Name;
+        if (settings[EnvironmentSettingKey] is not JsonObject variables) settings[EnvironmentSettingKey] = variables = [];
+        if (!variables.ContainsKey(NodeNameVariable)) variables[NodeNameVariable] = node;
+        if (!variables.ContainsKey(ResourceNameVariable)) variables[ResourceNameVariable] = start.Name;
         return start with { Settings = settings.ToJsonString() };
     }
 }

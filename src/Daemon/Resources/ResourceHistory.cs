@@ -37,7 +37,7 @@ internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
         {
             for (ulong seen = 0; ; seen++)
             {
-                await WaitAsync(seen, cancellationToken);
+                await WaitForNewerRevisionAsync(seen, cancellationToken);
                 seen = Math.Max(seen, OldestRevision - 1);
                 if (Find(seen + 1) is { } snapshot) onState(snapshot.State);
             }

@@ -11,19 +11,19 @@ namespace Membership.Daemon.Resources;
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
 /// <param name="keeper">The session with the local keeper, or null if this node has no keeper.</param>
-internal sealed class ResourceModule(DaemonContext node, ClusterConfiguration startupConfiguration, ResourceFeed feed, ResourceOperations operations, KeeperSession? keeper) : IDaemonModule
+internal sealed class ResourceModule(DaemonContext node, ClusterConfiguration startupConfiguration, ResourceOutputRouter feed, ResourceOperationSubmitter operations, KeeperSession? keeper) : IDaemonModule
 {
-    public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ResourceApi(operations, node.Current, feed, new ResourceStateMapper(node.Current, node.QuorumFormatter, node.QuorumHistory)));
+    public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ResourceApi(operations, node.CurrentConfiguration, feed, new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory)));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [
         keeper?.RunAsync(cancellationToken) ?? Task.CompletedTask,
         feed.Consumers?.RunAsync(node.Host, cancellationToken) ?? Task.CompletedTask,
-        feed.FenceTasks.RunAsync(node.Host, feed.Fencing, node.Current, node.Id, cancellationToken),
-        new ProbeRunner(node.Host, feed.States, feed.Probes, TimeProvider.System).RunAsync(cancellationToken),
+        feed.FenceTasks.RunAsync(node.Host, feed.FencingClient, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
+        new ProbeRunner(node.Host, feed.StateHistory, feed.ProbeClient, TimeProvider.System).RunAsync(cancellationToken),
     ];
 
     public Task HandOverAsync(bool isSigTerm) => startupConfiguration.Resources.Count == 0
         ? Task.CompletedTask
-        : new ShutdownHandover(node.Identity.Self.Name, node.Host, feed, StopTimes.GetWorstCase(feed.States.Current is { State.Resources: { Count: > 0 } activeResources } ? [.. activeResources.Select(static resource => resource.Spec)] : startupConfiguration.Resources), node.Current.Value.Quorum.Witness is not null, node.Logger).HandOverAsync(isSigTerm);
+        : new ShutdownHandover(node.Identity.Self.Name, node.Host, feed, ResourceStopTimeEstimator.GetWorstCase(feed.StateHistory.Current is { State.Resources: { Count: > 0 } activeResources } ? [.. activeResources.Select(static resource => resource.Spec)] : startupConfiguration.Resources), node.CurrentConfiguration.Value.Quorum.Witness is not null, node.Logger).HandOverAsync(isSigTerm);
 }

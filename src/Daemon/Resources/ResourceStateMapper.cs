@@ -9,7 +9,7 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Resources;
 
 /// <summary>Converts the resource state to API messages, and replaces node ids in their texts with node names.</summary>
-internal sealed class ResourceStateMapper(CurrentConfiguration configuration, ProtoQuorum names, QuorumHistory quorumStates)
+internal sealed class ResourceStateMapper(CurrentConfiguration configuration, QuorumProtoMapper names, QuorumHistory quorumStates)
 {
     private const string SynchronizingReason = "the members are synchronizing their state after a membership change";
 
@@ -60,13 +60,13 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Pr
             _ => throw new UnreachableException($"state {resource.State}"),
         },
         Owner = resource.Owner?.Value ?? 0u,
-        Reason = names.WithNames(resource.Reason),
+        Reason = names.ReplaceNodeIdsWithNames(resource.Reason),
         Hold = resource.StartNumber,
         Wanted = resource.Wanted?.Value ?? 0u,
         Stopped = resource.IsStopped,
         Held = resource.IsHandsOff,
         MovedTo = resource.MovedTo?.Value ?? 0u,
-        Failures = { resource.Failures.Select(failure => new Proto.ResourceFailures { Node = failure.Key.Value, Count = (uint)failure.Value.Count, Reason = names.WithNames(failure.Value.Reason) }) },
+        Failures = { resource.Failures.Select(failure => new Proto.ResourceFailures { Node = failure.Key.Value, Count = (uint)failure.Value.Count, Reason = names.ReplaceNodeIdsWithNames(failure.Value.Reason) }) },
         NeedsOperator = resource.NeedsOperator,
         Prefer = { resource.Spec.Prefer.Select(node => (uint)node.Value) },
         With = resource.Spec.With ?? "",
@@ -79,9 +79,9 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Pr
         return new Proto.ExplainResourceResponse
         {
             Resource = ToProto(visible),
-            Decision = names.WithNames(visible.Reason),
+            Decision = names.ReplaceNodeIdsWithNames(visible.Reason),
             Nodes = { configuration.Value.Nodes.Select(node => DescribeNodeChoice(known.State.IsPrimary, resource, node)).OrderByDescending(choice => choice.Chosen).ThenByDescending(choice => choice.Possible) },
-            Changes = { ListPossibleChanges(known, resource).Select(names.WithNames) },
+            Changes = { ListPossibleChanges(known, resource).Select(names.ReplaceNodeIdsWithNames) },
         };
     }
 
@@ -120,7 +120,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Pr
         var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id).Select(static obstacle => obstacle.Reason).FirstOrDefault();
         var isChosen = resource.Wanted == node.Id;
         var reason = isChosen ? resource.Reason : !IsPresent(node.Id) ? $"node {node.Id} is not a member" : obstacle ?? $"node {node.Id} is eligible";
-        return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Chosen = isChosen, Possible = isChosen || (IsPresent(node.Id) && obstacle is null), Reason = names.WithNames(reason) };
+        return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Chosen = isChosen, Possible = isChosen || (IsPresent(node.Id) && obstacle is null), Reason = names.ReplaceNodeIdsWithNames(reason) };
     }
 
     private IEnumerable<string> ListPossibleChanges(ResourceSnapshot known, ResourceStatus resource)

@@ -12,7 +12,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="stopTimeoutMax">The longest time that stopping all resources can take.</param>
 /// <param name="hasWitness">True if the cluster has a witness.</param>
 /// <param name="logger">Logs what happens to the resources.</param>
-internal sealed class ShutdownHandover(string node, RingHost host, ResourceFeed feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
+internal sealed class ShutdownHandover(string node, RingHost host, ResourceOutputRouter feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
 {
     /// <summary>How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish responding to its clients.</summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(30);
@@ -32,9 +32,9 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceFeed 
     {
         try
         {
-            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await TryKeepRunningAsync(gracePeriod)) return;   // otherwise the resources are stopped
-            await ReleaseAsync();
-            if (await host.QueryAsync(static ring => ring.Node is { HasReleasedResources: true, HoldsNothing: false }, CancellationToken.None)) await TryKeepRunningAsync(null);   // resources that an operator put on hold keep running
+            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await TryKeepResourcesRunningAsync(gracePeriod)) return;   // otherwise the resources are stopped
+            await StopLocalResourcesAsync();
+            if (await host.QueryAsync(static ring => ring.Node is { HasReleasedResources: true, HoldsNoResources: false }, CancellationToken.None)) await TryKeepResourcesRunningAsync(null);   // resources that an operator put on hold keep running
         }
         catch (RingStoppedException)
         {
@@ -43,18 +43,18 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceFeed 
     }
 
     /// <summary>Returns how long to wait for the next daemon run, or null if none is expected. When PID 1 of a container exits, everything in the container ends with it.</summary>
-    private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await UnitJobs.QueryAsync(RunCommandAsync) switch
+    private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await UnitJobQuery.QueryAsync(RunCommandAsync) switch
     {
         UnitJob.Restart => RestartGracePeriod,
         // Without a systemd unit, a restart is possible but not certain. Exclusive resources are not left running: they would be down until this node returns.
-        UnitJob.NoUnit when Environment.ProcessId != 1 && !await host.QueryAsync(static ring => ring.Node.HoldsExclusive, CancellationToken.None) => UncertainRestartGracePeriod,
+        UnitJob.NoUnit when Environment.ProcessId != 1 && !await host.QueryAsync(static ring => ring.Node.HoldsExclusiveResource, CancellationToken.None) => UncertainRestartGracePeriod,
         _ => null,
     };
 
     private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command)
     {
         using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;   // null only with UseShellExecute
-        using var limit = new CancellationTokenSource(UnitJobs.CommandTimeout);
+        using var limit = new CancellationTokenSource(UnitJobQuery.CommandTimeout);
         try
         {
             var output = await process.StandardOutput.ReadToEndAsync(limit.Token);
@@ -70,19 +70,19 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceFeed 
 
     /// <summary>Lets the keeper run the resources without a daemon for the given time, or indefinitely if it is null.</summary>
     /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>
-    private async Task<bool> TryKeepRunningAsync(TimeSpan? gracePeriod)
+    private async Task<bool> TryKeepResourcesRunningAsync(TimeSpan? gracePeriod)
     {
-        var until = gracePeriod is { } limited ? LeasePage.Now + (long)limited.TotalNanoseconds : LeasePage.Unlimited;
+        var until = gracePeriod is { } limited ? LeasePage.MonotonicNowNs + (long)limited.TotalNanoseconds : LeasePage.UnlimitedDeadline;
         using var timeout = new CancellationTokenSource(AcknowledgementTimeout);
         try
         {
             if (!await host.InvokeAsync(loop => loop.Node.KeepResources(loop.Now, gracePeriod, loop), timeout.Token)) return false;
             while (true)
             {
-                var revision = feed.States.LastRevision;
+                var revision = feed.StateHistory.LastRevision;
                 // Check and extend the lease in one ring thread step. A view change in between could add members that do not know of the handover.
                 if (await host.InvokeAsync(loop => TryExtendLease(loop, until), timeout.Token)) break;
-                await feed.States.WaitAsync(revision, timeout.Token);
+                await feed.StateHistory.WaitForNewerRevisionAsync(revision, timeout.Token);
             }
         }
         catch (OperationCanceledException)
@@ -97,19 +97,19 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceFeed 
 
     private bool TryExtendLease(RingLoop loop, long until)
     {
-        if (!loop.Node.AreResourcesKept) return false;
+        if (!loop.Node.IsRestartAcknowledged) return false;
         feed.WriteFinalLease(until, hasWitness);
         return true;
     }
 
     /// <summary>Stops the local resources, so that they start on other nodes before this node leaves.</summary>
-    private async Task ReleaseAsync()
+    private async Task StopLocalResourcesAsync()
     {
         using var limit = new CancellationTokenSource(stopTimeoutMax + ReleaseMargin);
         try
         {
             await host.InvokeAsync(loop => loop.Node.ReleaseResources(loop.Now, loop), limit.Token);
-            await feed.WaitUntilReleasedAsync(host, limit.Token);
+            await feed.WaitUntilResourcesStoppedAsync(host, limit.Token);
         }
         catch (OperationCanceledException)
         {

@@ -9,7 +9,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="host">Runs work on the ring thread, which provides the resources to scan for.</param>
 /// <param name="feed">Signals new views.</param>
 /// <param name="time">The clock that schedules the scans.</param>
-internal sealed class UnmanagedResourceScanner(string node, KeeperConnection link, RingHost host, ResourceFeed feed, TimeProvider time)
+internal sealed class UnmanagedResourceScanner(string node, KeeperConnection link, RingHost host, ResourceOutputRouter feed, TimeProvider time)
 {
     private static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(10);
 
@@ -21,7 +21,7 @@ internal sealed class UnmanagedResourceScanner(string node, KeeperConnection lin
     /// <summary>Passes a scan result from the keeper to the node.</summary>
     public async Task HandleResultAsync(KeeperEvent.ScanResult result, CancellationToken cancellationToken)
     {
-        feed.Findings = result.Remarks ?? [];
+        feed.ScanWarnings = result.Remarks ?? [];
         await host.InvokeAsync(loop => loop.Node.OnSeen(loop.Now, result.Names, loop), cancellationToken);
         _firstResult.TrySetResult();
     }
@@ -33,7 +33,7 @@ internal sealed class UnmanagedResourceScanner(string node, KeeperConnection lin
         {
             for (ulong number = 1; ; number++)
             {
-                var era = feed.States.Current?.State.Place.Era;
+                var era = feed.StateHistory.Current?.State.Place.Era;
                 foreach (var spec in await host.QueryAsync(static ring => ring.Node.ResourcesToScanFor, cancellationToken))
                 {
                     var start = (KeeperCommand.Start)ResourceEnvironment.AddTo(new KeeperCommand.Start(spec.Name, 0, spec.Type, spec.Settings, 0), node);   // the resource's script may read these environment variables
@@ -54,8 +54,8 @@ internal sealed class UnmanagedResourceScanner(string node, KeeperConnection lin
     {
         using var interval = new CancellationTokenSource(ScanInterval, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(interval.Token, cancellationToken);
-        for (var revision = feed.States.LastRevision; !linked.IsCancellationRequested && feed.States.Current?.State.Place.Era == era; revision = feed.States.LastRevision)
-            await feed.States.WaitAsync(revision, linked.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // cancellation here normally means that the scan interval has elapsed
+        for (var revision = feed.StateHistory.LastRevision; !linked.IsCancellationRequested && feed.StateHistory.Current?.State.Place.Era == era; revision = feed.StateHistory.LastRevision)
+            await feed.StateHistory.WaitForNewerRevisionAsync(revision, linked.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // cancellation here normally means that the scan interval has elapsed
         cancellationToken.ThrowIfCancellationRequested();
     }
 }

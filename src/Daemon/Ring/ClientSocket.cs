@@ -9,10 +9,10 @@ internal sealed class ClientSocket : IClientConnection
     private const int SendBufferBytes = 1 << 20;
 
     private readonly Socket _socket;
-    private readonly ClientSockets _sockets;
+    private readonly ClientSocketPoller _sockets;
     private int _isDisposed;
 
-    public ClientSocket(Socket socket, ClientSockets sockets)
+    public ClientSocket(Socket socket, ClientSocketPoller sockets)
     {
         (_socket, _sockets) = (socket, sockets);
         _socket.Blocking = false;

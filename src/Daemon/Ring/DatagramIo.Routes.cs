@@ -24,16 +24,16 @@ internal sealed partial class DatagramIo
     private void DispatchWithRouteCheck(in PeerRoute route, int owner, ReadOnlySpan<byte> datagram, IDatagramHandler reader)
     {
         var hasHeader = CleartextHeader.TryRead(datagram, out var header);
-        if (!hasHeader || header.Link.Index >= _addressBooks.Length || !_addressBooks[0].TryPosition(header.Sender, out var position) || position == _self)
+        if (!hasHeader || header.Link.Index >= _addressBooks.Length || !_addressBooks[0].TryGetPosition(header.Sender, out var position) || position == _selfPosition)
         {
-            if (hasHeader && header.IsHandshake) _unconfiguredNodes.Add(header.Sender, _now);
+            if (hasHeader && header.IsHandshake) _unconfiguredNodes.RecordHandshake(header.Sender, _now);
             reader.OnDatagram(route.Socket, owner, datagram);
             return;
         }
 
         var book = _addressBooks[header.Link.Index];
         if (book.GetRoute(position) == route) reader.OnDatagram(header.Link, position, datagram);
-        else if (!IsRouteCheckAllowed()) reader.OnDatagram(route.Socket, AddressBook.NoPeer, datagram);
+        else if (!IsRouteCheckAllowed()) reader.OnDatagram(route.Socket, PeerAddressBook.NoPeer, datagram);
         else
         {
             _unverifiedSender = (position, header.Link, route);
@@ -43,7 +43,7 @@ internal sealed partial class DatagramIo
         }
     }
 
-    private bool IsConfiguredAddress(int position, in WireAddress address)
+    private bool IsConfiguredAddress(int position, in SocketEndpoint address)
     {
         foreach (var book in _addressBooks)
         {
@@ -67,10 +67,10 @@ internal sealed partial class DatagramIo
     }
 
     /// <summary>Sends to the targets that are reached through another link's socket, and returns the remaining targets. Handshakes are also sent to a node's configured address, and a handshake reply goes back to the source of the request.</summary>
-    private NodeSet SendViaOtherRoutes(LinkId link, AddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    private NodeSet SendViaOtherRoutes(LinkId link, PeerAddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         var remaining = targets;
-        foreach (var position in targets.Without(_self))
+        foreach (var position in targets.Without(_selfPosition))
         {
             var route = book.GetRoute(position);
             if (route.Socket != link)

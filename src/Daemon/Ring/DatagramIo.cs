@@ -6,7 +6,7 @@ namespace Membership.Daemon.Ring;
 /// <summary>Processes received datagrams on the ring thread. Each span points directly into the receive buffer.</summary>
 internal interface IDatagramHandler
 {
-    /// <summary>Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or <see cref="AddressBook.NoPeer"/>.</summary>
+    /// <summary>Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or <see cref="PeerAddressBook.NoPeer"/>.</summary>
     void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram);
 
     /// <summary>Returns true if the link to the node has been working in both directions until now.</summary>
@@ -20,7 +20,7 @@ internal interface IDatagramHandler
     /// <returns>True if the datagram is authentic and fresh, which proves that the node is reachable on that route.</returns>
     bool TryVerifyNewRoute(LinkId link, int position, bool isUnknownSender, ReadOnlySpan<byte> datagram)
     {
-        OnDatagram(link, AddressBook.NoPeer, datagram);
+        OnDatagram(link, PeerAddressBook.NoPeer, datagram);
         return false;
     }
 
@@ -38,35 +38,35 @@ internal sealed partial class DatagramIo : IDisposable
     /// <summary>The maximum number of receive calls per link in one loop iteration. The limit keeps heavy traffic from starving timers and commands.</summary>
     public const int BatchesPerIteration = 64;
 
-    private readonly AddressBook[] _addressBooks;
+    private readonly PeerAddressBook[] _addressBooks;
     private readonly LinkSocket[] _sockets;
     private readonly int[] _pollIndexes;
     private readonly int[] _bindErrno;
     private readonly bool[] _isSegmentationFailureReported;
-    private int _self;
-    private readonly TimeSpan _bindRetry;
-    private readonly InjectedFaults? _faults;
+    private int _selfPosition;
+    private readonly TimeSpan _bindRetryInterval;
+    private readonly PacketLossInjector? _faults;
     private readonly ReceiveBuffers _buffers = new();
-    private Instant _nextBind = Instant.Never;
+    private Instant _nextBindAt = Instant.Never;
     private Instant _now;
     private bool _discarded;
 
     /// <summary>Sets up the state of each link without opening any sockets.</summary>
-    public DatagramIo(NodeTable nodes, RingHostOptions options, InjectedFaults? faults)
+    public DatagramIo(NodeTable nodes, RingHostOptions options, PacketLossInjector? faults)
     {
-        _self = nodes.Position(options.Self);
-        _bindRetry = options.BindRetry;
+        _selfPosition = nodes.GetPosition(options.Self);
+        _bindRetryInterval = options.BindRetryInterval;
         _faults = faults;
         var links = options.Peers[0].Links.Count;
-        _addressBooks = new AddressBook[links];
+        _addressBooks = new PeerAddressBook[links];
         _sockets = new LinkSocket[links];
         _pollIndexes = new int[links];
         _bindErrno = new int[links];
         _isSegmentationFailureReported = new bool[links];
         for (byte i = 0; i < links; i++)
         {
-            _addressBooks[i] = new AddressBook(nodes, options.Peers, new LinkId(i));
-            _sockets[i] = new LinkSocket(new LinkId(i), _addressBooks[i], _self);
+            _addressBooks[i] = new PeerAddressBook(nodes, options.Peers, new LinkId(i));
+            _sockets[i] = new LinkSocket(new LinkId(i), _addressBooks[i], _selfPosition);
         }
 
         Counters = [.. _sockets.Select(socket => socket.Counters)];
@@ -76,10 +76,10 @@ internal sealed partial class DatagramIo : IDisposable
     public IReadOnlyList<LinkCounters> Counters { get; }
 
     /// <summary>The peer address books, indexed by link.</summary>
-    public IReadOnlyList<AddressBook> AddressBooks => _addressBooks;
+    public IReadOnlyList<PeerAddressBook> AddressBooks => _addressBooks;
 
     /// <summary>The time of the next bind retry, or <see cref="Instant.Never"/> if all links are bound.</summary>
-    public Instant NextDeadline => _nextBind;
+    public Instant NextDeadline => _nextBindAt;
 
     /// <summary>Binds as many links as possible. An address that is not assigned to this host yet is not fatal, because after a power failure servers start before their switches.</summary>
     /// <exception cref="LinkBindException">No link can be bound, and no link is merely waiting for its address to be assigned.</exception>
@@ -97,7 +97,7 @@ internal sealed partial class DatagramIo : IDisposable
     /// <param name="self">The local node's position in the new node table.</param>
     public void Reconfigure(NodeTable nodes, IReadOnlyList<RingPeer> peers, int self)
     {
-        _self = self;
+        _selfPosition = self;
         foreach (var book in _addressBooks) book.Reconfigure(nodes, peers);
         foreach (var socket in _sockets) socket.Reconfigure(self);
     }
@@ -106,11 +106,11 @@ internal sealed partial class DatagramIo : IDisposable
     public void OnTick(Instant now, IDatagramHandler handler)
     {
         _now = now;
-        if (now >= _nextBind) BindUnboundLinks(now, handler);
+        if (now >= _nextBindAt) BindUnboundLinks(now, handler);
     }
 
     /// <summary>Adds the open sockets to the poll set of the current loop iteration.</summary>
-    public void AddTo(PollSet poll)
+    public void AddSocketsToPollSet(PollSet poll)
     {
         for (var i = 0; i < _sockets.Length; i++)
         {
@@ -129,7 +129,7 @@ internal sealed partial class DatagramIo : IDisposable
             if ((returned & Libc.PollErr) != 0)
             {
                 // Ignore errors on a link that was already down. Otherwise a firewall that rejects one link would speed up failure detection on the other links too.
-                foreach (var position in _sockets[i].ReadErrors())
+                foreach (var position in _sockets[i].ReadPortUnreachableNodes())
                 {
                     if (handler.IsLinkUp(_sockets[i].Counters.Link, position)) unreachable = unreachable.With(position);
                 }
@@ -158,12 +158,12 @@ internal sealed partial class DatagramIo : IDisposable
     }
 
     /// <summary>Discards the datagrams queued on all sockets and the rest of the batch that is being dispatched.</summary>
-    public void Discard()
+    public void DiscardQueuedDatagrams()
     {
         _discarded = true;
         foreach (var socket in _sockets)
         {
-            if (socket.IsOpen) socket.Discard();
+            if (socket.IsOpen) socket.DiscardQueuedDatagrams();
         }
     }
 
@@ -174,7 +174,7 @@ internal sealed partial class DatagramIo : IDisposable
         _buffers.Dispose();
     }
 
-    private void ReceiveAll(LinkSocket socket, AddressBook book, IDatagramHandler handler)
+    private void ReceiveAll(LinkSocket socket, PeerAddressBook book, IDatagramHandler handler)
     {
         for (var batch = 0; batch < BatchesPerIteration; batch++)
         {
@@ -187,21 +187,21 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    private void DispatchMessage(int message, LinkCounters counters, AddressBook book, IDatagramHandler handler)
+    private void DispatchMessage(int message, LinkCounters counters, PeerAddressBook book, IDatagramHandler handler)
     {
         if (_buffers.IsTruncated(message)) return; // Larger than any valid datagram of this protocol.
-        var position = _buffers.TryGetSource(message, out var source) ? book.FindPeer(source) : AddressBook.NoPeer;
-        var segmentBytes = _buffers.SegmentBytes(message);
-        var rest = _buffers.Bytes(message);
+        var position = _buffers.TryGetSource(message, out var source) ? book.FindPeer(source) : PeerAddressBook.NoPeer;
+        var segmentBytes = _buffers.GetSegmentSize(message);
+        var rest = _buffers.GetMessageBytes(message);
         counters.BytesReceived += rest.Length;
         do
         {
             var datagram = rest[..Math.Min(segmentBytes, rest.Length)];
             rest = rest[datagram.Length..];
             counters.DatagramsReceived++;
-            if (position == AddressBook.NoPeer) counters.UnknownSource++;
-            if (_faults is { IsEmpty: false } && _faults.ShouldDrop(counters.Link, position, FaultDirection.In)) counters.FaultDropped++;
-            else if (position == AddressBook.NoPeer || book.HasRouteOverrides || !CleartextHeader.NamesLink(datagram, counters.Link)) DispatchWithRouteCheck(new PeerRoute(counters.Link, source), position, datagram, handler);
+            if (position == PeerAddressBook.NoPeer) counters.UnknownSourceDatagrams++;
+            if (_faults is { IsEmpty: false } && _faults.ShouldDrop(counters.Link, position, FaultDirection.In)) counters.FaultInjectionDrops++;
+            else if (position == PeerAddressBook.NoPeer || book.HasRouteOverrides || !CleartextHeader.IsForLink(datagram, counters.Link)) DispatchWithRouteCheck(new PeerRoute(counters.Link, source), position, datagram, handler);
             else handler.OnDatagram(counters.Link, position, datagram);
         }
         while (!rest.IsEmpty && !_discarded);
@@ -216,7 +216,7 @@ internal sealed partial class DatagramIo : IDisposable
             {
                 if (!_faults!.ShouldDrop(link, position, FaultDirection.Out)) continue; // Not null: the caller has checked.
                 reached = reached.Without(position);
-                Counters[link.Index].FaultDropped++;
+                Counters[link.Index].FaultInjectionDrops++;
             }
 
             Send(link, reached, datagrams[..Math.Min(segmentBytes, datagrams.Length)], segmentBytes);
@@ -225,7 +225,7 @@ internal sealed partial class DatagramIo : IDisposable
 
     private void BindUnboundLinks(Instant now, IDatagramHandler handler)
     {
-        _nextBind = Instant.Never;
+        _nextBindAt = Instant.Never;
         for (var i = 0; i < _sockets.Length; i++)
         {
             if (_sockets[i].IsOpen) continue;
@@ -234,12 +234,12 @@ internal sealed partial class DatagramIo : IDisposable
             if (errno == 0)
             {
                 if (_bindErrno[i] != 0) handler.OnHostEvent(new RingHostEvent.LinkBound(link, FormatLocalAddress(i)));
-                if (_sockets[i].GrantedBytes < LinkSocket.BufferBytes)
-                    handler.OnHostEvent(new RingHostEvent.SmallSocketBuffer(link, LinkSocket.BufferBytes, _sockets[i].GrantedBytes));
+                if (_sockets[i].GrantedReceiveBufferBytes < LinkSocket.BufferBytes)
+                    handler.OnHostEvent(new RingHostEvent.SmallSocketBuffer(link, LinkSocket.BufferBytes, _sockets[i].GrantedReceiveBufferBytes));
             }
             else
             {
-                _nextBind = now + _bindRetry;
+                _nextBindAt = now + _bindRetryInterval;
                 if (errno != _bindErrno[i]) handler.OnHostEvent(new RingHostEvent.LinkNotBound(link, FormatLocalAddress(i), errno, Libc.Message(errno)));
             }
 
@@ -248,7 +248,7 @@ internal sealed partial class DatagramIo : IDisposable
     }
 
     /// <summary>Reports, once per link, that UDP segmentation offload has been disabled.</summary>
-    public void ReportSegmentation(IDatagramHandler handler)
+    public void ReportSegmentationDisabled(IDatagramHandler handler)
     {
         for (var i = 0; i < _sockets.Length; i++)
         {
@@ -258,5 +258,5 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    private string FormatLocalAddress(int link) => _addressBooks[link][_self].ToString();
+    private string FormatLocalAddress(int link) => _addressBooks[link][_selfPosition].ToString();
 }

@@ -30,7 +30,7 @@ internal interface IRingObserver : INodeObserver
     }
 
     /// <summary>Reports an input that took at least one millisecond of CPU time on the ring thread.</summary>
-    /// <param name="input">The kind of input, as named by <see cref="Describe.Format(in NodeInput)"/>. A command that gave the node no input is named <c>query</c>.</param>
+    /// <param name="input">The kind of input, as named by <see cref="NodeEventFormatter.Format(in NodeInput)"/>. A command that gave the node no input is named <c>query</c>.</param>
     /// <param name="cpuTime">The CPU time that the ring thread spent on the input.</param>
     /// <param name="now">The time at which processing began.</param>
     void OnInputMeasured(string input, TimeSpan cpuTime, Instant now)
@@ -57,9 +57,9 @@ internal interface IRingObserver : INodeObserver
 }
 
 /// <summary>Receives the result of each submitted message on the ring thread. One sink serves many messages, which are identified by tag.</summary>
-internal interface ISubmitSink
+internal interface ISubmitResultSink
 {
-    /// <summary>Reports whether the node accepted a message. After the last result of a <see cref="Submission"/>, the caller owns its memory again. The status is never <see cref="GroupStatus.QueueFull"/>, because the host waits instead. Raw ring messages, which belong to no group, use the same status values.</summary>
+    /// <summary>Reports whether the node accepted a message. After the last result of a <see cref="Submission"/>, the caller owns its memory again. The status is never <see cref="GroupRequestStatus.QueueFull"/>, because the host waits instead. Raw ring messages, which belong to no group, use the same status values.</summary>
     void OnSubmitResult(ulong tag, SendResult result, bool isLast);
 }
 
@@ -70,7 +70,7 @@ internal abstract record RingHostEvent
     {
     }
 
-    /// <summary>A link's address cannot be bound. The node runs on its other links and retries every <see cref="RingHostOptions.BindRetry"/>. Reported again only when the errno changes.</summary>
+    /// <summary>A link's address cannot be bound. The node runs on its other links and retries every <see cref="RingHostOptions.BindRetryInterval"/>. Reported again only when the errno changes.</summary>
     public sealed record LinkNotBound(LinkId Link, string Address, int Errno, string ErrorText) : RingHostEvent;
 
     /// <summary>A link that previously failed to bind is now bound.</summary>

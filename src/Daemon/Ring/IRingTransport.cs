@@ -49,7 +49,7 @@ internal interface IRingTransport : IDisposable
     void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers);
 
     /// <summary>The local client sockets that the ring thread polls directly, or null if this transport has none.</summary>
-    ClientSockets? Clients => null;
+    ClientSocketPoller? Clients => null;
 
     /// <summary>Invokes the callbacks of the clients that the last wait found readable.</summary>
     void DispatchReadableClients()

@@ -14,7 +14,7 @@ internal sealed class InputCpuMeter
 
     private Instant _startedAt;
     private Instant _readAt;
-    private TimeSpan _cpuTime;   // This thread's total CPU time at the last reading.
+    private TimeSpan _threadCpuTimeAtLastRead;   // This thread's total CPU time at the last reading.
 
     /// <summary>Starts measuring an input.</summary>
     public void Begin(Instant now)
@@ -28,12 +28,12 @@ internal sealed class InputCpuMeter
     {
         var elapsed = now - _startedAt;
         if (elapsed < Precision) return null;
-        var before = _cpuTime;
+        var before = _threadCpuTimeAtLastRead;
         ReadCpuClock(now);
-        var used = _cpuTime - before;
+        var used = _threadCpuTimeAtLastRead - before;
         if (used > elapsed) used = elapsed;   // The baseline reading may slightly predate the start of the input.
         return used < Precision ? null : used;
     }
 
-    private void ReadCpuClock(Instant now) => (_readAt, _cpuTime) = (now, Libc.ThreadProcessorTime());
+    private void ReadCpuClock(Instant now) => (_readAt, _threadCpuTimeAtLastRead) = (now, Libc.ThreadProcessorTime());
 }

@@ -30,29 +30,29 @@ internal sealed class LinkCounters(LinkId link)
     public long SendCalls { get; internal set; }
 
     /// <summary>The number of datagrams dropped because the kernel had no buffer space (EAGAIN, ENOBUFS). This is treated like congestion loss.</summary>
-    public long SendBufferFull { get; internal set; }
+    public long SendBufferFullDrops { get; internal set; }
 
     /// <summary>The number of datagrams that exceeded the interface MTU or the known path MTU (EMSGSIZE).</summary>
-    public long SendTooLong { get; internal set; }
+    public long SendTooLongDrops { get; internal set; }
 
     /// <summary>The number of datagrams not sent because there was no route to the peer (ENETUNREACH, EHOSTUNREACH, ENETDOWN, EADDRNOTAVAIL).</summary>
-    public long SendUnreachable { get; internal set; }
+    public long SendUnreachableDrops { get; internal set; }
 
     /// <summary>The number of datagrams that the kernel rejected for any other reason, including EPERM from a firewall.</summary>
-    public long SendOtherError { get; internal set; }
+    public long SendOtherErrorDrops { get; internal set; }
 
     /// <summary>The errno of the most recent failed send, or 0 if no send has failed.</summary>
     public int LastSendErrno { get; internal set; }
 
     /// <summary>The number of ICMP port-unreachable errors received from peers.</summary>
-    public long PortUnreachable { get; internal set; }
+    public long PortUnreachableErrors { get; internal set; }
 
     /// <summary>The number of datagrams from an address that is not configured for any peer.</summary>
-    public long UnknownSource { get; internal set; }
+    public long UnknownSourceDatagrams { get; internal set; }
 
     /// <summary>The number of datagrams discarded unread after the ring thread stalled.</summary>
-    public long Discarded { get; internal set; }
+    public long DiscardedAfterStall { get; internal set; }
 
     /// <summary>The number of datagrams dropped by fault injection.</summary>
-    public long FaultDropped { get; internal set; }
+    public long FaultInjectionDrops { get; internal set; }
 }

@@ -11,23 +11,23 @@ internal sealed unsafe partial class LinkSocket
     public const int SegmentsMax = 64;
 
     /// <summary>The maximum size of one segmented message. It stays below 65535 bytes minus the IPv4 or IPv6 headers.</summary>
-    public const int SendBytesMax = 65_000;
+    public const int SegmentedMessageBytesMax = 65_000;
 
     /// <summary>The maximum number of messages in one sendmmsg call.</summary>
-    private const int SendCapacity = 128;
+    private const int MessagesPerSendCallMax = 128;
 
     private const int SegmentControlBytes = 24;
 
     private Libc.BatchHeader* _headers;
     private Libc.IoVector* _vectors;
     private byte* _segmentControl;
-    private int _queued;
+    private int _queuedMessageCount;
 
     /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target. Datagrams that the kernel rejects are dropped and counted.</summary>
     public void Transmit(NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (!IsOpen || datagrams.IsEmpty) return;
-        var segments = CanSegment ? Math.Clamp(SendBytesMax / segmentBytes, 1, SegmentsMax) : 1;
+        var segments = HasSegmentationOffload ? Math.Clamp(SegmentedMessageBytesMax / segmentBytes, 1, SegmentsMax) : 1;
         var messageBytes = segments * segmentBytes;
         SetSegmentSize(segmentBytes);
         fixed (byte* start = datagrams)
@@ -38,9 +38,9 @@ internal sealed unsafe partial class LinkSocket
                 var length = Math.Min(messageBytes, datagrams.Length - offset);
                 foreach (var position in targets)
                 {
-                    if (position == _self) continue;
-                    if (_queued == SendCapacity) Flush(segmentBytes);
-                    Queue(_book.GetNativeAddress(position), _book[position].Length, start + offset, length, segmentBytes);
+                    if (position == _selfPosition) continue;
+                    if (_queuedMessageCount == MessagesPerSendCallMax) Flush(segmentBytes);
+                    QueueMessage(_addressBook.GetNativeAddress(position), _addressBook[position].SockaddrBytes, start + offset, length, segmentBytes);
                 }
             }
 
@@ -49,7 +49,7 @@ internal sealed unsafe partial class LinkSocket
     }
 
     /// <summary>Sends datagrams to an explicit address, which need not be in this link's address book.</summary>
-    public void SendTo(in WireAddress target, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    public void SendTo(in SocketEndpoint target, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (!IsOpen) return;
         var name = stackalloc byte[Libc.AddressBytes];
@@ -58,8 +58,8 @@ internal sealed unsafe partial class LinkSocket
         {
             for (var offset = 0; offset < datagrams.Length; offset += segmentBytes)
             {
-                if (_queued == SendCapacity) Flush(segmentBytes);
-                Queue(name, target.Length, start + offset, Math.Min(segmentBytes, datagrams.Length - offset), segmentBytes);
+                if (_queuedMessageCount == MessagesPerSendCallMax) Flush(segmentBytes);
+                QueueMessage(name, target.SockaddrBytes, start + offset, Math.Min(segmentBytes, datagrams.Length - offset), segmentBytes);
             }
 
             Flush(segmentBytes);
@@ -68,8 +68,8 @@ internal sealed unsafe partial class LinkSocket
 
     private void PrepareSending()
     {
-        _headers = (Libc.BatchHeader*)NativeMemory.AllocZeroed((nuint)(SendCapacity * sizeof(Libc.BatchHeader)));
-        _vectors = (Libc.IoVector*)NativeMemory.AllocZeroed((nuint)(SendCapacity * sizeof(Libc.IoVector)));
+        _headers = (Libc.BatchHeader*)NativeMemory.AllocZeroed((nuint)(MessagesPerSendCallMax * sizeof(Libc.BatchHeader)));
+        _vectors = (Libc.IoVector*)NativeMemory.AllocZeroed((nuint)(MessagesPerSendCallMax * sizeof(Libc.IoVector)));
         _segmentControl = (byte*)NativeMemory.AllocZeroed(SegmentControlBytes);
         *(Libc.ControlHeader*)_segmentControl = new Libc.ControlHeader
         {
@@ -77,7 +77,7 @@ internal sealed unsafe partial class LinkSocket
             Level = Libc.SolUdp,
             Type = Libc.UdpSegment,
         };
-        for (var i = 0; i < SendCapacity; i++)
+        for (var i = 0; i < MessagesPerSendCallMax; i++)
         {
             _headers[i].Header.Vectors = _vectors + i;
             _headers[i].Header.VectorCount = 1;
@@ -86,21 +86,21 @@ internal sealed unsafe partial class LinkSocket
 
     private void SetSegmentSize(int segmentBytes) => *(ushort*)(_segmentControl + Libc.ControlHeaderBytes) = (ushort)segmentBytes;
 
-    private void Queue(void* name, int nameLength, byte* bytes, int length, int segmentBytes)
+    private void QueueMessage(void* name, int nameLength, byte* bytes, int length, int segmentBytes)
     {
-        ref var header = ref _headers[_queued].Header;
-        _vectors[_queued] = new Libc.IoVector { Base = bytes, Length = (nuint)length };
+        ref var header = ref _headers[_queuedMessageCount].Header;
+        _vectors[_queuedMessageCount] = new Libc.IoVector { Base = bytes, Length = (nuint)length };
         header.Name = name;
         header.NameLength = (uint)nameLength;
         var isSegmented = length > segmentBytes;
         header.Control = isSegmented ? _segmentControl : null;
         header.ControlLength = isSegmented ? SegmentControlBytes : 0u;
-        _queued++;
+        _queuedMessageCount++;
     }
 
     private void Flush(int segmentBytes)
     {
-        var end = _queued;
+        var end = _queuedMessageCount;
         var head = 0;
         var isRetry = false;
         while (head < end)
@@ -128,7 +128,7 @@ internal sealed unsafe partial class LinkSocket
             head++;
         }
 
-        _queued = 0;
+        _queuedMessageCount = 0;
     }
 
     /// <summary>Sends each datagram of a rejected segmented message individually. Some interfaces do not support segmentation, and one oversized datagram fails the whole message.</summary>
@@ -147,7 +147,7 @@ internal sealed unsafe partial class LinkSocket
             {
                 Counters.SendCalls++;
                 CountSent(message, segmentBytes);
-                if (offset == 0 && CanSegment) DisableSegmentation(reason);
+                if (offset == 0 && HasSegmentationOffload) DisableSegmentation(reason);
             }
             else
             {
@@ -159,7 +159,7 @@ internal sealed unsafe partial class LinkSocket
     /// <summary>Disables segmentation offload. Called when a full-size datagram succeeds alone but failed in a segmented message, which rules out its size as the cause.</summary>
     private void DisableSegmentation(int errno)
     {
-        CanSegment = false;
+        HasSegmentationOffload = false;
         SegmentationErrno = errno;
     }
 
@@ -176,10 +176,10 @@ internal sealed unsafe partial class LinkSocket
         Counters.LastSendErrno = errno;
         switch (errno)
         {
-            case Libc.Eagain or Libc.Enobufs: Counters.SendBufferFull += datagrams; break;
-            case Libc.Emsgsize: Counters.SendTooLong += datagrams; break;
-            case Libc.Enetunreach or Libc.Ehostunreach or Libc.Ehostdown or Libc.Enetdown or Libc.Eaddrnotavail: Counters.SendUnreachable += datagrams; break;
-            default: Counters.SendOtherError += datagrams; break;
+            case Libc.Eagain or Libc.Enobufs: Counters.SendBufferFullDrops += datagrams; break;
+            case Libc.Emsgsize: Counters.SendTooLongDrops += datagrams; break;
+            case Libc.Enetunreach or Libc.Ehostunreach or Libc.Ehostdown or Libc.Enetdown or Libc.Eaddrnotavail: Counters.SendUnreachableDrops += datagrams; break;
+            default: Counters.SendOtherErrorDrops += datagrams; break;
         }
     }
 }

@@ -15,21 +15,21 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     private const int Priority = 6;
 
     /// <summary>The IP type-of-service value for low delay.</summary>
-    private const int LowDelay = 0x10;
+    private const int LowDelayTypeOfService = 0x10;
 
     /// <summary>The maximum number of entries read from the socket's error queue in one loop iteration.</summary>
     private const int ErrorsPerIteration = 64;
 
-    private readonly AddressBook _book;
-    private int _self;
+    private readonly PeerAddressBook _addressBook;
+    private int _selfPosition;
     private readonly byte* _errorControl = (byte*)NativeMemory.AllocZeroed(ErrorControlBytes);
     private const int ErrorControlBytes = 256;
     private int _descriptor = -1;
 
-    public LinkSocket(LinkId link, AddressBook book, int self)
+    public LinkSocket(LinkId link, PeerAddressBook book, int self)
     {
-        _book = book;
-        _self = self;
+        _addressBook = book;
+        _selfPosition = self;
         Counters = new LinkCounters(link);
         PrepareSending();
     }
@@ -44,25 +44,25 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     public bool IsOpen => _descriptor >= 0;
 
     /// <summary>True if UDP segmentation offload is available, so that one message can carry many datagrams.</summary>
-    public bool CanSegment { get; private set; }
+    public bool HasSegmentationOffload { get; private set; }
 
     /// <summary>The errno of the failed send that caused segmentation offload to be disabled, or 0 if that has not happened.</summary>
     public int SegmentationErrno { get; private set; }
 
     /// <summary>The receive buffer size that the kernel actually granted, in bytes.</summary>
-    public int GrantedBytes { get; private set; }
+    public int GrantedReceiveBufferBytes { get; private set; }
 
     /// <summary>Updates the local node's position after the node table in the address book has changed.</summary>
-    public void Reconfigure(int self) => _self = self;
+    public void Reconfigure(int self) => _selfPosition = self;
 
     /// <summary>Opens and binds the socket. Returns 0 on success. On failure, returns the errno and leaves the socket closed.</summary>
     public int Open()
     {
-        var localAddress = _book[_self];
+        var localAddress = _addressBook[_selfPosition];
         var descriptor = Libc.Socket(localAddress.Family, Libc.SockDgram | Libc.SockNonblockCloexec, 0);
         if (descriptor < 0) return Libc.Errno;
-        Configure(descriptor, localAddress.IsV6);
-        if (Libc.Bind(descriptor, _book.GetNativeAddress(_self), (uint)localAddress.Length) != 0)
+        SetSocketOptions(descriptor, localAddress.IsV6);
+        if (Libc.Bind(descriptor, _addressBook.GetNativeAddress(_selfPosition), (uint)localAddress.SockaddrBytes) != 0)
         {
             var errno = Libc.Errno;
             _ = Libc.Close(descriptor);
@@ -91,7 +91,7 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     }
 
     /// <summary>Discards the queued datagrams unread, without modifying the shared receive buffers.</summary>
-    public void Discard()
+    public void DiscardQueuedDatagrams()
     {
         const int DiscardedMax = 1 << 20;
         const int FailuresMax = 16;
@@ -99,14 +99,14 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         var failures = 0;
         for (var read = 0; read < DiscardedMax && failures < FailuresMax; read++)
         {
-            if (Libc.Receive(_descriptor, &empty, Libc.MsgDontWait | Libc.MsgTrunc) >= 0) Counters.Discarded++;
+            if (Libc.Receive(_descriptor, &empty, Libc.MsgDontWait | Libc.MsgTrunc) >= 0) Counters.DiscardedAfterStall++;
             else if (Libc.Errno == Libc.Eagain) return;
             else failures++;
         }
     }
 
     /// <summary>Reads the ICMP errors and returns the nodes whose port is unreachable. This suggests, but does not prove, that their daemon has exited.</summary>
-    public NodeSet ReadErrors()
+    public NodeSet ReadPortUnreachableNodes()
     {
         var unreachable = NodeSet.Empty;
         var name = stackalloc byte[Libc.AddressBytes];
@@ -115,10 +115,10 @@ internal sealed unsafe partial class LinkSocket : IDisposable
             var header = new Libc.MessageHeader { Name = name, NameLength = Libc.AddressBytes, Control = _errorControl, ControlLength = ErrorControlBytes };
             if (Libc.Receive(_descriptor, &header, Libc.MsgErrQueue | Libc.MsgDontWait) < 0) break;
             if (ReadExtendedErrno(header) != Libc.Econnrefused) continue;
-            Counters.PortUnreachable++;
-            if (!WireAddress.TryRead(new ReadOnlySpan<byte>(name, (int)Math.Min(header.NameLength, Libc.AddressBytes)), out var target)) continue;
-            var position = _book.FindPeer(target);
-            if (position != AddressBook.NoPeer && position != _self) unreachable = unreachable.With(position);
+            Counters.PortUnreachableErrors++;
+            if (!SocketEndpoint.TryRead(new ReadOnlySpan<byte>(name, (int)Math.Min(header.NameLength, Libc.AddressBytes)), out var target)) continue;
+            var position = _addressBook.FindPeer(target);
+            if (position != PeerAddressBook.NoPeer && position != _selfPosition) unreachable = unreachable.With(position);
         }
 
         // If the error queue was full, only SO_ERROR is set. Read it to clear it, or every poll would return immediately.
@@ -156,28 +156,28 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     }
 
     /// <summary>Sets the socket options on a best-effort basis. The socket still works if the kernel rejects any of them.</summary>
-    private void Configure(int descriptor, bool isV6)
+    private void SetSocketOptions(int descriptor, bool isV6)
     {
         if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBufForce, BufferBytes)) Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf, BufferBytes);
         if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBufForce, BufferBytes)) Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBuf, BufferBytes);
-        GrantedBytes = Libc.GetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // The kernel reports twice the requested size.
+        GrantedReceiveBufferBytes = Libc.GetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // The kernel reports twice the requested size.
         if (isV6)
         {
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6MtuDiscover, Libc.PmtuDiscProbe);
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6RecvErr, 1);
-            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6TrafficClass, LowDelay);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6TrafficClass, LowDelayTypeOfService);
         }
         else
         {
             Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpMtuDiscover, Libc.PmtuDiscProbe);
             Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpRecvErr, 1);
-            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpTos, LowDelay);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpTos, LowDelayTypeOfService);
         }
 
         Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoPriority, Priority); // Must follow the type of service, which also sets the priority.
         Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpGro, 1);
-        CanSegment = Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpSegment, 0);
+        HasSegmentationOffload = Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpSegment, 0);
         SegmentationErrno = 0;
     }
 }

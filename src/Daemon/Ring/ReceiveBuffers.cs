@@ -13,10 +13,10 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
     public const int MessageBytes = 64 * 1024;
 
     private const int ControlBytes = 64;
-    private const int NameBytes = 32;
+    private const int SourceAddressBytes = 32;
 
     private readonly byte* _memory;
-    private readonly byte* _names;
+    private readonly byte* _sourceAddresses;
     private readonly byte* _controls;
     private readonly Libc.IoVector* _vectors;
     private readonly Libc.BatchHeader* _headers;
@@ -24,7 +24,7 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
     public ReceiveBuffers()
     {
         _memory = (byte*)NativeMemory.AlignedAlloc(Capacity * MessageBytes, 4096);
-        _names = (byte*)NativeMemory.AllocZeroed(Capacity * NameBytes);
+        _sourceAddresses = (byte*)NativeMemory.AllocZeroed(Capacity * SourceAddressBytes);
         _controls = (byte*)NativeMemory.AllocZeroed(Capacity * ControlBytes);
         _vectors = (Libc.IoVector*)NativeMemory.AllocZeroed((nuint)(Capacity * sizeof(Libc.IoVector)));
         _headers = (Libc.BatchHeader*)NativeMemory.AllocZeroed((nuint)(Capacity * sizeof(Libc.BatchHeader)));
@@ -33,7 +33,7 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
             _vectors[i] = new Libc.IoVector { Base = _memory + (i * MessageBytes), Length = MessageBytes };
             _headers[i].Header.Vectors = _vectors + i;
             _headers[i].Header.VectorCount = 1;
-            _headers[i].Header.Name = _names + (i * NameBytes);
+            _headers[i].Header.Name = _sourceAddresses + (i * SourceAddressBytes);
             _headers[i].Header.Control = _controls + (i * ControlBytes);
         }
     }
@@ -43,7 +43,7 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
     {
         for (var i = 0; i < Capacity; i++)
         {
-            _headers[i].Header.NameLength = NameBytes;
+            _headers[i].Header.NameLength = SourceAddressBytes;
             _headers[i].Header.ControlLength = ControlBytes;
             _headers[i].Header.Flags = 0;
         }
@@ -51,18 +51,18 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
         return Libc.ReceiveBatch(descriptor, _headers, Capacity, Libc.MsgDontWait, null);
     }
 
-    /// <summary>Returns the bytes of one received message, which is a single datagram or several datagrams of <see cref="SegmentBytes"/> bytes each.</summary>
-    public ReadOnlySpan<byte> Bytes(int message) => new(_memory + (message * MessageBytes), (int)_headers[message].Length);
+    /// <summary>Returns the bytes of one received message, which is a single datagram or several datagrams of <see cref="GetSegmentSize"/> bytes each.</summary>
+    public ReadOnlySpan<byte> GetMessageBytes(int message) => new(_memory + (message * MessageBytes), (int)_headers[message].Length);
 
     /// <summary>Returns true if the message did not fit into its buffer and is therefore unusable.</summary>
     public bool IsTruncated(int message) => (_headers[message].Header.Flags & Libc.MsgTrunc) != 0;
 
     /// <summary>Reads the source address of a message. Returns false if it is not an IPv4 or IPv6 address.</summary>
-    public bool TryGetSource(int message, out WireAddress source) =>
-        WireAddress.TryRead(new ReadOnlySpan<byte>(_names + (message * NameBytes), (int)Math.Min(_headers[message].Header.NameLength, NameBytes)), out source);
+    public bool TryGetSource(int message, out SocketEndpoint source) =>
+        SocketEndpoint.TryRead(new ReadOnlySpan<byte>(_sourceAddresses + (message * SourceAddressBytes), (int)Math.Min(_headers[message].Header.NameLength, SourceAddressBytes)), out source);
 
     /// <summary>Returns the size of each datagram in a message (the last may be shorter). This is the size that UDP_GRO reported, or else the size of the whole message.</summary>
-    public int SegmentBytes(int message)
+    public int GetSegmentSize(int message)
     {
         ref var header = ref _headers[message].Header;
         var messageBytes = Math.Max((int)_headers[message].Length, 1);
@@ -87,7 +87,7 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
     public void Dispose()
     {
         NativeMemory.AlignedFree(_memory);
-        NativeMemory.Free(_names);
+        NativeMemory.Free(_sourceAddresses);
         NativeMemory.Free(_controls);
         NativeMemory.Free(_vectors);
         NativeMemory.Free(_headers);

@@ -10,7 +10,7 @@ namespace Membership.Daemon.Ring;
 /// <summary>The reason why the ring thread stopped.</summary>
 /// <param name="Code">The exit code: 0 after a graceful leave, 70 for an internal error (a violated invariant or an unexpected exception), 74 if the state directory cannot be written.</param>
 /// <param name="Message">The message for the operator. It states what happened, which node is affected, how the daemon reacted and what to do next.</param>
-internal sealed record RingExit(int Code, string Message);
+internal sealed record RingThreadExit(int Code, string Message);
 
 /// <summary>The state that a query can read on the ring thread. Copy the values that you need, and do not keep references.</summary>
 /// <param name="Node">The protocol core. A query must not modify it.</param>
@@ -22,20 +22,20 @@ internal readonly record struct RingQueryContext(MembershipNode Node, Instant No
 
 /// <summary>Runs a node on one dedicated thread, the ring thread. Feeds the node datagrams, timer ticks and commands, and executes its effects.</summary>
 /// <remarks>All public members are thread-safe. Callbacks run on the ring thread and must not block.</remarks>
-internal sealed class RingHost : IReservationSink, IAsyncDisposable
+internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
 {
     /// <summary>The longest freeze that fault injection can request.</summary>
-    public static readonly TimeSpan FreezeMax = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan FreezeDurationMax = TimeSpan.FromMinutes(10);
 
-    private readonly TaskCompletionSource<RingExit> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<RingThreadExit> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly RingHostOptions _options;
-    private readonly Mailbox _mailbox;
+    private readonly RingThreadMailbox _mailbox;
     private readonly RingLoop _loop;
 
-    private RingHost(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingTransport? transport)
+    private RingHost(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations, IRingTransport? transport)
     {
         _options = options;
-        _mailbox = new Mailbox(options.SubmitCapacity);
+        _mailbox = new RingThreadMailbox(options.SubmitQueueCapacity);
         _loop = new RingLoop(options, start, ciphers, Clock, _mailbox, observer, reservations, this, transport);
     }
 
@@ -43,19 +43,19 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     public MonotonicClock Clock { get; } = new();
 
     /// <summary>The local client sockets that the ring thread polls directly, or null if the transport has none.</summary>
-    public ClientSockets? Clients => _loop.Clients;
+    public ClientSocketPoller? Clients => _loop.Clients;
 
     /// <summary>Completes when the ring thread has stopped for any reason, and never faults. The daemon exits with the result's code.</summary>
-    public Task<RingExit> Completion => _completion.Task;
+    public Task<RingThreadExit> Completion => _completion.Task;
 
     /// <summary>An upper bound on the ring sequence numbers that the node has used. Valid once <see cref="Completion"/> has completed.</summary>
-    public ulong HighestSequence { get; private set; }
+    public ulong HighestUsedRingSequence { get; private set; }
 
     /// <summary>Binds the links, creates the node and starts the ring thread.</summary>
     /// <exception cref="LinkBindException">No link can be bound (exit code 74). The message lists each address with its errno.</exception>
-    public static RingHost Start(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations)
+    public static RingHost Start(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations)
     {
-        var host = Open(options, start, ciphers, observer, reservations);
+        var host = CreateWithoutThread(options, start, ciphers, observer, reservations);
         new Thread(host.Run) { Name = "ring", IsBackground = true }.Start();
         return host;
     }
@@ -68,12 +68,12 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     /// <param name="reservations">Writes the node's durable state to disk.</param>
     /// <param name="transport">A transport to use instead of real sockets, or null.</param>
     /// <exception cref="LinkBindException">No link can be bound.</exception>
-    public static RingHost Open(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, IReservationStore reservations, IRingTransport? transport = null)
+    public static RingHost CreateWithoutThread(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations, IRingTransport? transport = null)
     {
         var host = new RingHost(options, start, ciphers, observer, reservations, transport);
         try
         {
-            host._loop.Open();
+            host._loop.BindSockets();
         }
         catch (LinkBindException)
         {
@@ -86,7 +86,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Queues a message without waking the ring thread, so that a batch needs only one wake-up. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
     /// <remarks>Call <see cref="WakeForSubmits"/> afterwards, and before waiting for any of the queued messages.</remarks>
-    public bool TryEnqueueWithoutWake(in Submission submission) => _mailbox.Submits.Writer.TryWrite(submission);
+    public bool TryEnqueueWithoutWake(in Submission submission) => _mailbox.SubmissionQueue.Writer.TryWrite(submission);
 
     /// <summary>Wakes the ring thread to process the queued messages.</summary>
     public void WakeForSubmits() => _mailbox.WakeForSubmit();
@@ -104,11 +104,11 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     public ValueTask SubmitAsync(in Submission submission, CancellationToken cancellationToken) =>
         TrySubmit(submission) ? ValueTask.CompletedTask : WaitAndSubmitAsync(submission, cancellationToken);
 
-    /// <summary>The queued payload bytes that the ring thread has not consumed yet. See <see cref="Mailbox.SubmitBytesMax"/>.</summary>
-    public long QueuedBytes => _mailbox.SubmitBytes;
+    /// <summary>The queued payload bytes that the ring thread has not consumed yet. See <see cref="RingThreadMailbox.SubmitBytesMax"/>.</summary>
+    public long QueuedBytes => _mailbox.QueuedSubmissionBytes;
 
     /// <summary>Leaves the cluster gracefully, after which <see cref="Completion"/> completes with code 0. Repeated calls have no effect.</summary>
-    public void Leave() => _mailbox.Leave();
+    public void Leave() => _mailbox.RequestLeave();
 
     /// <summary>Runs <paramref name="read"/> on the ring thread and returns its result. Use it to read status and counters.</summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
@@ -152,7 +152,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Passes the witness's latest response to the node. Cancellation only ends the wait, so the node may still receive the response.</summary>
     /// <param name="response">The response, passed again on every renewal. Null if there is no longer a valid response.</param>
-    /// <param name="grantExpiry">The expiry of the vote grant on the <see cref="BootClock"/>. The ring thread enforces it even if the caller hangs or fails.</param>
+    /// <param name="grantExpiry">The expiry of the vote grant on the <see cref="SuspendAwareClock"/>. The ring thread enforces it even if the caller hangs or fails.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public Task ReportWitnessResponseAsync(WitnessResponse? response, Instant grantExpiry, CancellationToken cancellationToken) =>
@@ -163,7 +163,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     /// <exception cref="ArgumentException">A rule names a node that is not configured, or its loss probability is not between 0 and 1.</exception>
     public Task SetFaults(IReadOnlyList<FaultRule> rules, CancellationToken cancellationToken)
     {
-        CheckFaultsAllowed();
+        ThrowIfFaultInjectionDisabled();
         foreach (var rule in rules)
         {
             if (!(rule.Loss is >= 0 and <= 1)) throw new ArgumentException($"the loss probability must be between 0 and 1, but is {rule.Loss}", nameof(rules));
@@ -174,27 +174,27 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     /// <summary>Suspends the ring thread to simulate a stalled host. Completes just before the thread is suspended.</summary>
     /// <exception cref="InvalidOperationException">The daemon was started without --allow-fault-injection.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">The duration is not positive or exceeds <see cref="FreezeMax"/>.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The duration is not positive or exceeds <see cref="FreezeDurationMax"/>.</exception>
     public Task Freeze(TimeSpan duration, CancellationToken cancellationToken)
     {
-        CheckFaultsAllowed();
+        ThrowIfFaultInjectionDisabled();
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, FreezeMax);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, FreezeDurationMax);
         return InvokeAsync(loop => loop.Freeze(duration), cancellationToken);
     }
 
-    void IReservationSink.Reserved(ulong upTo) => _mailbox.NotifyReserved(upTo);
+    void IPersistenceResultSink.Reserved(ulong upTo) => _mailbox.NotifyReservationPersisted(upTo);
 
-    void IReservationSink.QuorumPersisted(QuorumRecord record) => _mailbox.NotifyQuorumPersisted(record);
+    void IPersistenceResultSink.QuorumPersisted(QuorumRecord record) => _mailbox.NotifyQuorumPersisted(record);
 
-    void IReservationSink.TablesPersisted(TableRecord record) => _mailbox.NotifyTablesPersisted(record);
+    void IPersistenceResultSink.TablesPersisted(PersistedTableState record) => _mailbox.NotifyTablesPersisted(record);
 
-    void IReservationSink.ReservationFailed(string message) => _mailbox.NotifyReservationFailed(message);
+    void IPersistenceResultSink.ReservationFailed(string message) => _mailbox.NotifyReservationFailed(message);
 
     /// <summary>Stops the ring thread without leaving the cluster gracefully, as tests do. The sockets close, so peers see a process crash.</summary>
     public async ValueTask DisposeAsync()
     {
-        _mailbox.Stop();
+        _mailbox.RequestStop();
         await Completion;
     }
 
@@ -202,7 +202,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
     public void Run()
     {
         var exit = _loop.Run();
-        HighestSequence = _loop.QueryContext.Node.HighestSequence;
+        HighestUsedRingSequence = _loop.QueryContext.Node.HighestRingSequence;
         _loop.Dispose();
         try
         {
@@ -211,7 +211,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         }
         catch (Exception error)
         {
-            exit = new RingExit(ExitCode.Internal, $"{exit.Message} Rejecting the pending requests also failed: {error}");
+            exit = new RingThreadExit(ExitCode.Internal, $"{exit.Message} Rejecting the pending requests also failed: {error}");
         }
 
         _completion.SetResult(exit);
@@ -222,7 +222,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
         _mailbox.WakeForSubmit();   // The messages that fill the queue may have been queued without a wake-up.
         try
         {
-            await _mailbox.Submits.Writer.WriteAsync(submission, cancellationToken);
+            await _mailbox.SubmissionQueue.Writer.WriteAsync(submission, cancellationToken);
         }
         catch (ChannelClosedException)
         {
@@ -234,7 +234,7 @@ internal sealed class RingHost : IReservationSink, IAsyncDisposable
 
     private async Task<RingStoppedException> CreateStoppedExceptionAsync() => new((await Completion).Message);
 
-    private void CheckFaultsAllowed()
+    private void ThrowIfFaultInjectionDisabled()
     {
         if (!_options.AllowFaultInjection)
             throw new InvalidOperationException("fault injection is disabled: this daemon was started without --allow-fault-injection");

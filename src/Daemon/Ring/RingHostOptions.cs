@@ -18,10 +18,10 @@ internal sealed record RingHostOptions
     public required NodeId Self { get; init; }
 
     /// <summary>The interval between attempts to reconnect a tripwire. The daemon uses link_down from the timing profile.</summary>
-    public TimeSpan TripwireRetry { get; init; } = TimeSpan.FromMilliseconds(600);
+    public TimeSpan TripwireRetryInterval { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>The interval between attempts to bind a link that failed to bind.</summary>
-    public TimeSpan BindRetry { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan BindRetryInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Enables <see cref="RingHost.SetFaults"/> and <see cref="RingHost.Freeze"/>. True only with --allow-fault-injection.</summary>
     public bool AllowFaultInjection { get; init; }
@@ -30,7 +30,7 @@ internal sealed record RingHostOptions
     public int FaultSeed { get; init; }
 
     /// <summary>The capacity of the ring thread's submission queue. When it is full, <see cref="RingHost.TrySubmit"/> fails and <see cref="RingHost.SubmitAsync"/> waits.</summary>
-    public int SubmitCapacity { get; init; } = 4096;
+    public int SubmitQueueCapacity { get; init; } = 4096;
 
     /// <summary>The maximum number of client messages processed per loop iteration, so that they never delay incoming datagrams for long.</summary>
     public int SubmitsPerIteration { get; init; } = 512;

@@ -13,17 +13,17 @@ internal sealed partial class RingLoop : INodeEffects
     void INodeEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) =>
         _transport.Transmit(link, targets, datagrams, segmentBytes);
 
-    void INodeEffects.PersistQuorum(QuorumRecord record) => _reservations.Persist(record, _reservationSink);
+    void INodeEffects.PersistQuorum(QuorumRecord record) => _reservationStore.Persist(record, _reservationSink);
 
-    void INodeEffects.PersistTables(TableRecord record) => _reservations.Persist(record, _reservationSink);
+    void INodeEffects.PersistTables(PersistedTableState record) => _reservationStore.Persist(record, _reservationSink);
 
-    void INodeEffects.Reserve(ulong upTo) => _reservations.Request(upTo, _reservationSink);
+    void INodeEffects.ReserveRingSequence(ulong upTo) => _reservationStore.Request(upTo, _reservationSink);
 
-    void INodeEffects.Neighbours(NodeSet neighbours) => _transport.SetNeighbours(_now, neighbours);
+    void INodeEffects.NeighboursChanged(NodeSet neighbours) => _transport.SetNeighbours(_now, neighbours);
 
-    void INodeEffects.DiscardReceived() => _transport.Discard();
+    void INodeEffects.DiscardReceivedDatagrams() => _transport.Discard();
 
-    void INodeEffects.Left()
+    void INodeEffects.LeaveCompleted()
     {
         _hasLeft = true;
         Observer.Left();

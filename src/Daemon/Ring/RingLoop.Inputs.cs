@@ -10,42 +10,42 @@ namespace Membership.Daemon.Ring;
 /// </content>
 internal sealed partial class RingLoop
 {
-    private readonly InputCpuMeter _meter = new();
-    private TimeSpan _linkDown;
-    private Instant _witnessGrantExpiry = Instant.Never;   // Measured on the BootClock.
+    private readonly InputCpuMeter _inputCpuMeter = new();
+    private TimeSpan _linkDownTimeout;
+    private Instant _witnessGrantExpiry = Instant.Never;   // Measured on the SuspendAwareClock.
 
     /// <summary>Passes the witness's latest response to the node. See <see cref="RingHost.ReportWitnessResponseAsync"/>.</summary>
     public void ReportWitnessResponse(WitnessResponse? response, Instant grantExpiry)
     {
         var isGranted = response is { IsGranted: true };
         _witnessGrantExpiry = isGranted ? grantExpiry : Instant.Never;
-        _node.OnWitness(_now, isGranted ? response! with { Until = _now + (grantExpiry - BootClock.Now) } : response, this);   // A grant implies a non-null response.
+        _node.OnWitness(_now, isGranted ? response! with { ExpiresAt = _now + (grantExpiry - SuspendAwareClock.Now) } : response, this);   // A grant implies a non-null response.
     }
 
-    private void BeginInput()
+    private void BeginNodeInput()
     {
         _now = _clock.Now;
-        if (_witnessGrantExpiry != Instant.Never && BootClock.Now >= _witnessGrantExpiry) ReportWitnessResponse(null, Instant.Never);
-        _meter.Begin(_now);
+        if (_witnessGrantExpiry != Instant.Never && SuspendAwareClock.Now >= _witnessGrantExpiry) ReportWitnessResponse(null, Instant.Never);
+        _inputCpuMeter.Begin(_now);
     }
 
     /// <summary>Finishes measuring an input and returns the time at which it ended.</summary>
-    private Instant EndInput()
+    private Instant EndNodeInput()
     {
         var ended = _clock.Now;
-        if (_meter.End(ended) is { } cpuTime) ReportInputCpuTime(Describe.Format(_node.LastInput), cpuTime);
+        if (_inputCpuMeter.End(ended) is { } cpuTime) ReportInputCpuTime(NodeEventFormatter.Format(_node.LastInput), cpuTime);
         return ended;
     }
 
     /// <summary>Finishes measuring a command. A command that gave the node no input is recorded as a query.</summary>
     private void EndCommand()
     {
-        if (_meter.End(_clock.Now) is { } cpuTime) ReportInputCpuTime(_node.LastInput.At == _now ? Describe.Format(_node.LastInput) : "query", cpuTime);
+        if (_inputCpuMeter.End(_clock.Now) is { } cpuTime) ReportInputCpuTime(_node.LastInput.At == _now ? NodeEventFormatter.Format(_node.LastInput) : "query", cpuTime);
     }
 
     private void ReportInputCpuTime(string input, TimeSpan cpuTime)
     {
         _observer.OnInputMeasured(input, cpuTime, _now);
-        if (cpuTime > _linkDown / 3) OnHostEvent(new RingHostEvent.SlowInput(input, cpuTime, _linkDown));
+        if (cpuTime > _linkDownTimeout / 3) OnHostEvent(new RingHostEvent.SlowInput(input, cpuTime, _linkDownTimeout));
     }
 }

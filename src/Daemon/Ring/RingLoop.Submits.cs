@@ -10,29 +10,29 @@ internal sealed partial class RingLoop
     /// <summary>Submits queued messages to the node, up to the count and byte limits of one iteration. If a limit is reached or the node's send queue is full, the rest of the current submission is held and later ones stay in the channel.</summary>
     private void ProcessSubmissions()
     {
-        BeginInput();
+        BeginNodeInput();
         var submits = 0;
         var bytes = 0;
-        while (submits < _options.SubmitsPerIteration && bytes < _options.SubmitBytesPerIteration && (_isHolding || _mailbox.Submits.Reader.TryRead(out _held)))
+        while (submits < _options.SubmitsPerIteration && bytes < _options.SubmitBytesPerIteration && (_hasHeldSubmission || _mailbox.SubmissionQueue.Reader.TryRead(out _heldSubmission)))
         {
-            _isHolding = true;
-            var result = Submit(_held);
-            if (result.Status is GroupStatus.QueueFull) break;
-            if (result.Status is GroupStatus.Accepted) Observer.OnMessageAccepted(result.Counter);
+            _hasHeldSubmission = true;
+            var result = Submit(_heldSubmission);
+            if (result.Status is GroupRequestStatus.QueueFull) break;
+            if (result.Status is GroupRequestStatus.Accepted) Observer.OnMessageAccepted(result.Counter);
             submits++;
-            bytes += _held.Payload.Length;
+            bytes += _heldSubmission.Payload.Length;
             _hasReported = true;
-            _isHolding = _held.CompleteAndAdvance(result);
-            if (!_isHolding) _held = default;
+            _hasHeldSubmission = _heldSubmission.CompleteAndAdvance(result);
+            if (!_hasHeldSubmission) _heldSubmission = default;
         }
 
         if (submits > 0)
         {
             _node.OnSubmitted(_now, this);
-            EndInput();
+            EndNodeInput();
         }
 
-        _hasMoreWork = _isHolding ? submits > 0 : _mailbox.Submits.Reader.Count > 0;   // Sending may have freed queue space, and on a single-node ring no token arrives to trigger a retry.
+        _hasMoreWork = _hasHeldSubmission ? submits > 0 : _mailbox.SubmissionQueue.Reader.Count > 0;   // Sending may have freed queue space, and on a single-node ring no token arrives to trigger a retry.
     }
 
     private SendResult Submit(in Submission message)
@@ -42,10 +42,10 @@ internal sealed partial class RingLoop
         return new SendResult(
             result.Status switch
             {
-                SubmitStatus.Accepted => GroupStatus.Accepted,
-                SubmitStatus.TooLarge => GroupStatus.TooLarge,
-                SubmitStatus.QueueFull => GroupStatus.QueueFull,
-                SubmitStatus.NotRunning => GroupStatus.NotRunning,
+                SubmitStatus.Accepted => GroupRequestStatus.Accepted,
+                SubmitStatus.TooLarge => GroupRequestStatus.TooLarge,
+                SubmitStatus.QueueFull => GroupRequestStatus.QueueFull,
+                SubmitStatus.NotRunning => GroupRequestStatus.NotRunning,
                 _ => throw new UnreachableException($"unexpected submit status: {result.Status}"),
             },
             result.Counter);

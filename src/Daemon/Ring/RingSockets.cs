@@ -8,25 +8,25 @@ internal sealed class RingSockets : IRingTransport
 {
     private readonly DatagramIo _io;
     private readonly Tripwires _tripwires;
-    private readonly ClientSockets _clients = new();
+    private readonly ClientSocketPoller _clients = new();
     private readonly PollSet _poll;
     private readonly RingPeer _self;
     private NodeTable _nodes;
     private int _clientsPollIndex;
     private int _tripwiresPollIndex;
 
-    public RingSockets(NodeTable nodes, RingHostOptions options, InjectedFaults? faults)
+    public RingSockets(NodeTable nodes, RingHostOptions options, PacketLossInjector? faults)
     {
         _nodes = nodes;
         _self = options.Peers.First(peer => peer.Node == options.Self);
         _io = new DatagramIo(nodes, options, faults);
-        _tripwires = new Tripwires(_io.AddressBooks, nodes.Position(options.Self), nodes.Count, options.TripwireRetry, options.BindRetry);
+        _tripwires = new Tripwires(_io.AddressBooks, nodes.GetPosition(options.Self), nodes.Count, options.TripwireRetryInterval, options.BindRetryInterval);
         _poll = new PollSet(3 + _io.AddressBooks.Count);
     }
 
     public IReadOnlyList<LinkCounters> Counters => _io.Counters;
 
-    public NodeSet EstablishedTripwires => _tripwires.Established;
+    public NodeSet EstablishedTripwires => _tripwires.ConnectedNodes;
 
     public Instant NextDeadline => _io.NextDeadline < _tripwires.NextDeadline ? _io.NextDeadline : _tripwires.NextDeadline;
 
@@ -42,12 +42,12 @@ internal sealed class RingSockets : IRingTransport
         var wakePollIndex = _poll.Add(wakeDescriptor, Libc.PollIn);
         _clientsPollIndex = _poll.Add(_clients.Descriptor, Libc.PollIn);
         _tripwiresPollIndex = _poll.Add(_tripwires.Descriptor, Libc.PollIn);
-        _io.AddTo(_poll);
+        _io.AddSocketsToPollSet(_poll);
         _poll.Wait(nanoseconds);
         return _poll.GetReadyEvents(wakePollIndex) != 0;
     }
 
-    public ClientSockets Clients => _clients;
+    public ClientSocketPoller Clients => _clients;
 
     public void DispatchReadableClients()
     {
@@ -64,11 +64,11 @@ internal sealed class RingSockets : IRingTransport
 
     public void ReceivePending(IDatagramHandler handler) => _io.ReceivePending(handler);
 
-    public NodeSet CollectClosedTripwires(Instant now) => _poll.GetReadyEvents(_tripwiresPollIndex) != 0 ? _tripwires.CollectClosed(now) : NodeSet.Empty;
+    public NodeSet CollectClosedTripwires(Instant now) => _poll.GetReadyEvents(_tripwiresPollIndex) != 0 ? _tripwires.CollectDisconnectedNodes(now) : NodeSet.Empty;
 
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) => _io.Transmit(link, targets, datagrams, segmentBytes);
 
-    public void Discard() => _io.Discard();
+    public void Discard() => _io.DiscardQueuedDatagrams();
 
     public void SetNeighbours(Instant now, NodeSet neighbours) => _tripwires.SetNeighbours(now, neighbours);
 
@@ -76,7 +76,7 @@ internal sealed class RingSockets : IRingTransport
 
     public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers)
     {
-        var self = nodes.Position(_self.Node);
+        var self = nodes.GetPosition(_self.Node);
         _io.Reconfigure(nodes, [.. peers.Select(peer => peer.Node == _self.Node ? _self : peer)], self);
         _tripwires.Reconfigure(_nodes, nodes);
         _nodes = nodes;
@@ -85,7 +85,7 @@ internal sealed class RingSockets : IRingTransport
     public void OnTick(Instant now, IDatagramHandler handler)
     {
         _io.OnTick(now, handler);
-        _io.ReportSegmentation(handler);
+        _io.ReportSegmentationDisabled(handler);
         _tripwires.OnTick(now, handler);
     }
 

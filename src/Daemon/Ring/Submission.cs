@@ -11,10 +11,10 @@ namespace Membership.Daemon.Ring;
 /// <param name="Sink">Receives the result of each message.</param>
 /// <param name="Tag">Identifies the current message to the sink. It increases by one for each following message.</param>
 /// <param name="FollowingPayloads">The remaining payloads as serialized in the request. Must contain only well-formed protobuf bytes fields.</param>
-internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Level, uint Slot, ISubmitSink Sink, ulong Tag, ReadOnlyMemory<byte> FollowingPayloads = default)
+internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Level, uint Slot, ISubmitResultSink Sink, ulong Tag, ReadOnlyMemory<byte> FollowingPayloads = default)
 {
     /// <summary>The number of payload bytes that this submission keeps in use.</summary>
-    public readonly int Bytes => Payload.Length + FollowingPayloads.Length;
+    public readonly int TotalPayloadBytes => Payload.Length + FollowingPayloads.Length;
 
     /// <summary>Reports the result of <see cref="Payload"/> to the sink and advances to the next message. Returns false if there is none.</summary>
     public bool CompleteAndAdvance(SendResult result)
@@ -31,6 +31,6 @@ internal record struct Submission(ReadOnlyMemory<byte> Payload, DeliveryLevel Le
     /// <summary>Fails all remaining messages because the ring thread has stopped.</summary>
     public void RejectAll()
     {
-        while (CompleteAndAdvance(new SendResult(GroupStatus.NotRunning, 0))) { }
+        while (CompleteAndAdvance(new SendResult(GroupRequestStatus.NotRunning, 0))) { }
     }
 }

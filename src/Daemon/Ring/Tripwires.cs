@@ -14,38 +14,38 @@ namespace Membership.Daemon.Ring;
 /// </remarks>
 internal sealed unsafe class Tripwires : IDisposable
 {
-    private const int Backlog = 16;
+    private const int ListenBacklog = 16;
 
     private const uint DisconnectEvents = Libc.EpollIn | Libc.EpollRdHup;
 
     /// <summary>The idle time before the first TCP keepalive probe. With three unanswered probes one second apart, a connection to a dead host closes after 7 s.</summary>
-    private const int KeepAliveSeconds = 4;
+    private const int KeepAliveIdleSeconds = 4;
 
-    private const int KeepAliveCount = 3;
+    private const int KeepAliveProbeCount = 3;
 
     /// <summary>The maximum number of connections accepted from one listener per loop iteration.</summary>
     private const int AcceptsPerIteration = 16;
 
-    private readonly IReadOnlyList<AddressBook> _addressBooks;
-    private readonly TimeSpan _retry;
-    private readonly TimeSpan _bindRetry;
+    private readonly IReadOnlyList<PeerAddressBook> _addressBooks;
+    private readonly TimeSpan _reconnectInterval;
+    private readonly TimeSpan _bindRetryInterval;
     private readonly Listener[] _listeners;
-    private readonly Epoll _epoll = new(LinkId.Max + (2 * NodeTable.Max));   // The maximum number of open descriptors.
+    private readonly Epoll _epoll = new(LinkId.LinksPerNodeMax + (2 * NodeTable.NodesMax));   // The maximum number of open descriptors.
     private OutgoingConnection[] _outgoing = CreateOutgoingSlots();
     private AcceptedConnection[] _accepted = CreateAcceptedSlots();
-    private int _self;
+    private int _selfPosition;
     private int _nodeCount;
     private NodeSet _neighbours;
     private Instant _nextListenAt = Instant.Never;
     private Instant _nextAcceptAt = Instant.Never;
 
-    public Tripwires(IReadOnlyList<AddressBook> books, int self, int nodes, TimeSpan retry, TimeSpan bindRetry)
+    public Tripwires(IReadOnlyList<PeerAddressBook> books, int self, int nodes, TimeSpan retry, TimeSpan bindRetry)
     {
         _addressBooks = books;
-        _self = self;
+        _selfPosition = self;
         _nodeCount = nodes;
-        _retry = retry;
-        _bindRetry = bindRetry;
+        _reconnectInterval = retry;
+        _bindRetryInterval = bindRetry;
         _listeners = new Listener[books.Count];
         for (var i = 0; i < _listeners.Length; i++) _listeners[i].Descriptor = -1;
     }
@@ -54,22 +54,22 @@ internal sealed unsafe class Tripwires : IDisposable
     {
         Idle,
         Connecting,
-        Established,
+        ConnectedNodes,
     }
 
-    /// <summary>The epoll descriptor, which becomes readable when <see cref="CollectClosed"/> has events to process.</summary>
+    /// <summary>The epoll descriptor, which becomes readable when <see cref="CollectDisconnectedNodes"/> has events to process.</summary>
     public int Descriptor => _epoll.Descriptor;
 
     /// <summary>The nodes with an established incoming or outgoing connection. Used for status and tests.</summary>
-    public NodeSet Established
+    public NodeSet ConnectedNodes
     {
         get
         {
             var established = NodeSet.Empty;
             for (var i = 0; i < _nodeCount; i++)
             {
-                if (_outgoing[i].Stage is Stage.Established) established = established.With(i);
-                if (_accepted[i].Descriptor >= 0 && _accepted[i].PeerPosition != AddressBook.NoPeer) established = established.With(_accepted[i].PeerPosition);
+                if (_outgoing[i].Stage is Stage.ConnectedNodes) established = established.With(i);
+                if (_accepted[i].Descriptor >= 0 && _accepted[i].PeerPosition != PeerAddressBook.NoPeer) established = established.With(_accepted[i].PeerPosition);
             }
 
             return established;
@@ -84,7 +84,7 @@ internal sealed unsafe class Tripwires : IDisposable
             var next = _nextListenAt < _nextAcceptAt ? _nextListenAt : _nextAcceptAt;
             foreach (var position in _neighbours)
             {
-                if (_outgoing[position].Stage is not Stage.Established && _outgoing[position].NextAttemptAt < next) next = _outgoing[position].NextAttemptAt;
+                if (_outgoing[position].Stage is not Stage.ConnectedNodes && _outgoing[position].NextAttemptAt < next) next = _outgoing[position].NextAttemptAt;
             }
 
             return next;
@@ -95,7 +95,7 @@ internal sealed unsafe class Tripwires : IDisposable
     public void SetNeighbours(Instant now, NodeSet neighbours)
     {
         foreach (var position in neighbours - _neighbours) _outgoing[position].NextAttemptAt = now;
-        _neighbours = neighbours.Without(_self);
+        _neighbours = neighbours.Without(_selfPosition);
     }
 
     /// <summary>Applies a new node table. Keeps the connections to remaining nodes, even if their addresses changed, and closes those to removed nodes.</summary>
@@ -116,7 +116,7 @@ internal sealed unsafe class Tripwires : IDisposable
             if (_neighbours.Contains(i)) neighbours = neighbours.With(position);
         }
 
-        (_neighbours, _self, _nodeCount) = (neighbours, nodes.Position(oldNodes[_self]), nodes.Count);
+        (_neighbours, _selfPosition, _nodeCount) = (neighbours, nodes.GetPosition(oldNodes[_selfPosition]), nodes.Count);
         foreach (var connection in accepted.Where(static connection => connection.Descriptor >= 0).OrderByDescending(static connection => connection.PeerPosition)) KeepAcceptedConnection(connection, oldNodes, nodes);   // Connections from unidentified peers get the remaining slots.
     }
 
@@ -128,14 +128,14 @@ internal sealed unsafe class Tripwires : IDisposable
         foreach (var position in _neighbours)
         {
             ref var connection = ref _outgoing[position];
-            if (connection.Stage is Stage.Established || now < connection.NextAttemptAt) continue;
+            if (connection.Stage is Stage.ConnectedNodes || now < connection.NextAttemptAt) continue;
             Close(ref connection.Descriptor);
             Connect(now, position);
         }
     }
 
     /// <summary>Processes the pending socket events and returns the nodes whose established connection closed.</summary>
-    public NodeSet CollectClosed(Instant now)
+    public NodeSet CollectDisconnectedNodes(Instant now)
     {
         var ready = _epoll.PollReady();
         var broken = NodeSet.Empty;
@@ -144,7 +144,7 @@ internal sealed unsafe class Tripwires : IDisposable
             if (ready.Contains(_accepted[i].Descriptor))
             {
                 Close(ref _accepted[i].Descriptor);
-                if (_accepted[i].PeerPosition != AddressBook.NoPeer) broken = broken.With(_accepted[i].PeerPosition);
+                if (_accepted[i].PeerPosition != PeerAddressBook.NoPeer) broken = broken.With(_accepted[i].PeerPosition);
             }
 
             if (!ready.Contains(_outgoing[i].Descriptor)) continue;
@@ -156,7 +156,7 @@ internal sealed unsafe class Tripwires : IDisposable
 
             Close(ref _outgoing[i].Descriptor);
             _outgoing[i].Stage = Stage.Idle;
-            _outgoing[i].NextAttemptAt = now + _retry;
+            _outgoing[i].NextAttemptAt = now + _reconnectInterval;
             broken = broken.With(i);
         }
 
@@ -191,9 +191,9 @@ internal sealed unsafe class Tripwires : IDisposable
             ref var listener = ref _listeners[link];
             if (listener.Descriptor >= 0) continue;
             var errno = TryListen(_addressBooks[link], out listener.Descriptor);
-            if (errno != 0) _nextListenAt = now + _bindRetry;
+            if (errno != 0) _nextListenAt = now + _bindRetryInterval;
             if (errno != 0 && errno != listener.Errno)
-                handler.OnHostEvent(new RingHostEvent.TripwireListenFailed(new LinkId((byte)link), _addressBooks[link][_self].ToString(), errno));
+                handler.OnHostEvent(new RingHostEvent.TripwireListenFailed(new LinkId((byte)link), _addressBooks[link][_selfPosition].ToString(), errno));
             listener.Errno = errno;
         }
 
@@ -205,7 +205,7 @@ internal sealed unsafe class Tripwires : IDisposable
         _nextAcceptAt = Instant.Never;
         foreach (var listener in _listeners)
         {
-            if (listener.Descriptor >= 0 && !_epoll.TryWatch(listener.Descriptor, Libc.EpollIn)) _nextAcceptAt = now + _retry;
+            if (listener.Descriptor >= 0 && !_epoll.TryWatch(listener.Descriptor, Libc.EpollIn)) _nextAcceptAt = now + _reconnectInterval;
         }
     }
 
@@ -217,13 +217,13 @@ internal sealed unsafe class Tripwires : IDisposable
         descriptor = -1;
     }
 
-    private int TryListen(AddressBook book, out int descriptor)
+    private int TryListen(PeerAddressBook book, out int descriptor)
     {
-        descriptor = Open(book[_self].Family);
+        descriptor = CreateTcpSocket(book[_selfPosition].Family);
         if (descriptor < 0) return Libc.Errno;
         Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoReuseAddr, 1);
-        if (book[_self].IsV6) Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
-        if (Libc.Bind(descriptor, book.GetNativeAddress(_self), (uint)book[_self].Length) == 0 && Libc.Listen(descriptor, Backlog) == 0) return 0;
+        if (book[_selfPosition].IsV6) Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
+        if (Libc.Bind(descriptor, book.GetNativeAddress(_selfPosition), (uint)book[_selfPosition].SockaddrBytes) == 0 && Libc.Listen(descriptor, ListenBacklog) == 0) return 0;
         var errno = Libc.Errno;
         Close(ref descriptor);
         return errno;
@@ -242,14 +242,14 @@ internal sealed unsafe class Tripwires : IDisposable
 
                 // After an error such as running out of descriptors, the connection stays in the backlog and the listener stays ready. Polling it now would busy-loop.
                 _epoll.Unwatch(_listeners[link].Descriptor);
-                _nextAcceptAt = now + _retry;
+                _nextAcceptAt = now + _reconnectInterval;
                 return;
             }
 
-            var isPeer = WireAddress.TryRead(new ReadOnlySpan<byte>(name, (int)length), out var source)
+            var isPeer = SocketEndpoint.TryRead(new ReadOnlySpan<byte>(name, (int)length), out var source)
                 & _addressBooks[link].TryFindPeerByHost(source, out var peerPosition);
-            var slot = isPeer ? FindSlot(peerPosition) : AddressBook.NoPeer;
-            if (slot == AddressBook.NoPeer || !_epoll.TryWatch(descriptor, DisconnectEvents))
+            var slot = isPeer ? FindSlot(peerPosition) : PeerAddressBook.NoPeer;
+            if (slot == PeerAddressBook.NoPeer || !_epoll.TryWatch(descriptor, DisconnectEvents))
             {
                 Close(ref descriptor);
                 continue;
@@ -263,42 +263,42 @@ internal sealed unsafe class Tripwires : IDisposable
 
     private void KeepAcceptedConnection(AcceptedConnection connection, NodeTable oldNodes, NodeTable nodes)
     {
-        var peerPosition = AddressBook.NoPeer;
-        var isRemoved = connection.PeerPosition != AddressBook.NoPeer && !nodes.TryGetPosition(oldNodes[connection.PeerPosition], out peerPosition);
-        var slot = isRemoved ? AddressBook.NoPeer : FindSlot(peerPosition);
+        var peerPosition = PeerAddressBook.NoPeer;
+        var isRemoved = connection.PeerPosition != PeerAddressBook.NoPeer && !nodes.TryGetPosition(oldNodes[connection.PeerPosition], out peerPosition);
+        var slot = isRemoved ? PeerAddressBook.NoPeer : FindSlot(peerPosition);
         connection.PeerPosition = peerPosition;
-        if (slot == AddressBook.NoPeer) Close(ref connection.Descriptor);
+        if (slot == PeerAddressBook.NoPeer) Close(ref connection.Descriptor);
         else _accepted[slot] = connection;
     }
 
     /// <summary>Returns the slot for an accepted connection. An identified peer uses its node table position. If several nodes share an IP address, the peer is unknown and any free slot is used; the connection is then kept only so that the peer can detect a crash of this node.</summary>
     private int FindSlot(int peerPosition)
     {
-        if (peerPosition == _self) return AddressBook.NoPeer;
-        if (peerPosition != AddressBook.NoPeer) return peerPosition;
+        if (peerPosition == _selfPosition) return PeerAddressBook.NoPeer;
+        if (peerPosition != PeerAddressBook.NoPeer) return peerPosition;
         for (var i = 0; i < _nodeCount; i++)
         {
             if (_accepted[i].Descriptor < 0) return i;
         }
 
-        return AddressBook.NoPeer;
+        return PeerAddressBook.NoPeer;
     }
 
     /// <summary>Starts connecting to a peer, rotating through the links. An attempt that has not succeeded by the next retry is abandoned.</summary>
     private void Connect(Instant now, int position)
     {
         ref var connection = ref _outgoing[position];
-        connection.NextAttemptAt = now + _retry;
+        connection.NextAttemptAt = now + _reconnectInterval;
         connection.Stage = Stage.Idle;
         var book = _addressBooks[(int)(connection.Attempts++ % _addressBooks.Count)];
-        connection.Descriptor = Open(book[position].Family);
+        connection.Descriptor = CreateTcpSocket(book[position].Family);
         if (connection.Descriptor < 0) return;
 
         // Bind to this link's local address, with any port, so that the peer can identify this node.
         var localAddress = stackalloc byte[Libc.AddressBytes];
-        (book[_self] with { Port = 0 }).Write(new Span<byte>(localAddress, Libc.AddressBytes));
-        var isBound = Libc.Bind(connection.Descriptor, localAddress, (uint)book[_self].Length) == 0;
-        var hasBegun = isBound && (Libc.Connect(connection.Descriptor, book.GetNativeAddress(position), (uint)book[position].Length) == 0 || Libc.Errno == Libc.Einprogress);
+        (book[_selfPosition] with { Port = 0 }).Write(new Span<byte>(localAddress, Libc.AddressBytes));
+        var isBound = Libc.Bind(connection.Descriptor, localAddress, (uint)book[_selfPosition].SockaddrBytes) == 0;
+        var hasBegun = isBound && (Libc.Connect(connection.Descriptor, book.GetNativeAddress(position), (uint)book[position].SockaddrBytes) == 0 || Libc.Errno == Libc.Einprogress);
         if (!hasBegun || !_epoll.TryWatch(connection.Descriptor, Libc.EpollOut))
         {
             Close(ref connection.Descriptor);
@@ -313,9 +313,9 @@ internal sealed unsafe class Tripwires : IDisposable
     private static void EnableKeepAlive(int descriptor)
     {
         Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoKeepAlive, 1);
-        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepIdle, KeepAliveSeconds);
+        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepIdle, KeepAliveIdleSeconds);
         Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepInterval, 1);
-        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepCount, KeepAliveCount);
+        Libc.TrySetSocketOption(descriptor, Libc.SolTcp, Libc.TcpKeepCount, KeepAliveProbeCount);
     }
 
     private void FinishConnecting(int position)
@@ -323,7 +323,7 @@ internal sealed unsafe class Tripwires : IDisposable
         ref var connection = ref _outgoing[position];
         if (Libc.GetSocketOption(connection.Descriptor, Libc.SolSocket, Libc.SoError) == 0 && _epoll.TryWatch(connection.Descriptor, DisconnectEvents))
         {
-            connection.Stage = Stage.Established;
+            connection.Stage = Stage.ConnectedNodes;
             return;
         }
 
@@ -331,11 +331,11 @@ internal sealed unsafe class Tripwires : IDisposable
         connection.Stage = Stage.Idle;
     }
 
-    private static OutgoingConnection[] CreateOutgoingSlots() => [.. Enumerable.Repeat(new OutgoingConnection { Descriptor = -1 }, NodeTable.Max)];
+    private static OutgoingConnection[] CreateOutgoingSlots() => [.. Enumerable.Repeat(new OutgoingConnection { Descriptor = -1 }, NodeTable.NodesMax)];
 
-    private static AcceptedConnection[] CreateAcceptedSlots() => [.. Enumerable.Repeat(new AcceptedConnection { Descriptor = -1 }, NodeTable.Max)];
+    private static AcceptedConnection[] CreateAcceptedSlots() => [.. Enumerable.Repeat(new AcceptedConnection { Descriptor = -1 }, NodeTable.NodesMax)];
 
-    private static int Open(int family) => Libc.Socket(family, Libc.SockStream | Libc.SockNonblockCloexec, 0);
+    private static int CreateTcpSocket(int family) => Libc.Socket(family, Libc.SockStream | Libc.SockNonblockCloexec, 0);
 
     [StructLayout(LayoutKind.Auto)]
     private struct Listener

@@ -11,9 +11,9 @@ internal sealed class UnconfiguredNodes
     private readonly Dictionary<NodeId, Instant> _lastHandshakeAt = [];
 
     /// <summary>Records a handshake from a node. If the list already has the maximum cluster size, a new node is ignored and expired entries are removed.</summary>
-    public void Add(NodeId node, Instant now)
+    public void RecordHandshake(NodeId node, Instant now)
     {
-        if (_lastHandshakeAt.Count < NodeTable.Max || _lastHandshakeAt.ContainsKey(node)) _lastHandshakeAt[node] = now;
+        if (_lastHandshakeAt.Count < NodeTable.NodesMax || _lastHandshakeAt.ContainsKey(node)) _lastHandshakeAt[node] = now;
         else foreach (var expired in _lastHandshakeAt.Where(entry => now - entry.Value > EntryLifetime).Select(static entry => entry.Key).ToList()) _lastHandshakeAt.Remove(expired);
     }
 

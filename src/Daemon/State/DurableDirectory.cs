@@ -9,17 +9,17 @@ internal sealed class DurableDirectory : IDisposable
 {
     private const string LockName = "lock";
 
-    private readonly int _directory;
+    private readonly int _directoryDescriptor;
     private readonly string _temporaryName;
-    private readonly string _consequence;
-    private int _lock = -1;
+    private readonly string _failureConsequenceText;
+    private int _lockDescriptor = -1;
 
     private DurableDirectory(string path, string temporary, string consequence)
     {
-        (Path, _temporaryName, _consequence) = (path, temporary, consequence);
+        (Path, _temporaryName, _failureConsequenceText) = (path, temporary, consequence);
         Create(path);
-        _directory = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.Directory | FileCalls.CloseOnExec, 0);
-        if (_directory < 0) throw CreateError("open the state directory", path);
+        _directoryDescriptor = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.DirectoryOnlyFlag | FileCalls.CloseOnExec, 0);
+        if (_directoryDescriptor < 0) throw CreateError("open the state directory", path);
     }
 
     /// <summary>The directory's absolute path.</summary>
@@ -30,7 +30,7 @@ internal sealed class DurableDirectory : IDisposable
     /// <param name="temporary">The name of the temporary file that is written and then renamed over its target.</param>
     /// <param name="consequence">The text appended to every error message, stating the consequence and the fix.</param>
     /// <param name="owner">The id of the process that holds the lock, if it is held.</param>
-    /// <exception cref="StateException">The directory cannot be used (exit code 74).</exception>
+    /// <exception cref="StateDirectoryException">The directory cannot be used (exit code 74).</exception>
     public static DurableDirectory? Open(string path, string temporary, string consequence, out string owner)
     {
         var directory = new DurableDirectory(path, temporary, consequence);
@@ -38,7 +38,7 @@ internal sealed class DurableDirectory : IDisposable
         {
             if (directory.TryLock(out owner)) return directory;
         }
-        catch (StateException)
+        catch (StateDirectoryException)
         {
             directory.Dispose();
             throw;
@@ -49,10 +49,10 @@ internal sealed class DurableDirectory : IDisposable
     }
 
     /// <summary>Reads up to <paramref name="bytesMax"/> bytes of a file. Returns null if the file does not exist.</summary>
-    /// <exception cref="StateException">The file cannot be read (exit code 74).</exception>
+    /// <exception cref="StateDirectoryException">The file cannot be read (exit code 74).</exception>
     public byte[]? Read(string name, int bytesMax)
     {
-        var file = FileCalls.OpenAt(_directory, name, FileCalls.ReadOnly | FileCalls.NoFollow | FileCalls.CloseOnExec, 0);
+        var file = FileCalls.OpenAt(_directoryDescriptor, name, FileCalls.ReadOnly | FileCalls.NoFollow | FileCalls.CloseOnExec, 0);
         if (file < 0) return Libc.Errno == Libc.Enoent ? null : throw CreateError("open", $"{Path}/{name}");
         var bytes = new byte[bytesMax];
         var length = FileCalls.Read(file, bytes);
@@ -62,70 +62,70 @@ internal sealed class DurableDirectory : IDisposable
     }
 
     /// <summary>Replaces a file atomically, and returns once the new content is durable.</summary>
-    /// <exception cref="StateException">The content could not be made durable (exit code 74).</exception>
+    /// <exception cref="StateDirectoryException">The content could not be made durable (exit code 74).</exception>
     public void Write(string name, ReadOnlySpan<byte> bytes)
     {
         var temporary = $"{Path}/{_temporaryName}";
-        if (FileCalls.UnlinkAt(_directory, _temporaryName, 0) != 0 && Libc.Errno != Libc.Enoent) throw CreateError("remove", temporary);
-        var file = FileCalls.OpenAt(_directory, _temporaryName, FileCalls.WriteOnly | FileCalls.Create | FileCalls.Exclusive | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerFile);
+        if (FileCalls.UnlinkAt(_directoryDescriptor, _temporaryName, 0) != 0 && Libc.Errno != Libc.Enoent) throw CreateError("remove", temporary);
+        var file = FileCalls.OpenAt(_directoryDescriptor, _temporaryName, FileCalls.WriteOnly | FileCalls.CreateFlag | FileCalls.ExclusiveFlag | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerOnlyFileMode);
         if (file < 0) throw CreateError("create", temporary);
         var errno = FileCalls.TryWrite(file, bytes) && FileCalls.Sync(file) == 0 ? 0 : Libc.Errno;
         if (Libc.Close(file) != 0 && errno == 0) errno = Libc.Errno;
         if (errno != 0)
         {
-            _ = FileCalls.UnlinkAt(_directory, _temporaryName, 0);
+            _ = FileCalls.UnlinkAt(_directoryDescriptor, _temporaryName, 0);
             throw CreateError("write", temporary, errno);
         }
 
-        if (FileCalls.RenameAt(_directory, _temporaryName, _directory, name) != 0) throw CreateError("rename to", $"{Path}/{name}");
-        if (FileCalls.Sync(_directory) != 0) throw CreateError("sync", Path);
+        if (FileCalls.RenameAt(_directoryDescriptor, _temporaryName, _directoryDescriptor, name) != 0) throw CreateError("rename to", $"{Path}/{name}");
+        if (FileCalls.Sync(_directoryDescriptor) != 0) throw CreateError("sync", Path);
     }
 
     /// <summary>Renames a corrupt file to NAME.unreadable, so that it is kept but no longer used.</summary>
-    public void Quarantine(string name)
+    public void QuarantineCorruptFile(string name)
     {
-        if (FileCalls.RenameAt(_directory, name, _directory, $"{name}.unreadable") != 0 && Libc.Errno != Libc.Enoent) throw CreateError("rename", $"{Path}/{name}");
+        if (FileCalls.RenameAt(_directoryDescriptor, name, _directoryDescriptor, $"{name}.unreadable") != 0 && Libc.Errno != Libc.Enoent) throw CreateError("rename", $"{Path}/{name}");
     }
 
     /// <summary>Releases the lock.</summary>
     public void Dispose()
     {
-        if (_lock >= 0)
+        if (_lockDescriptor >= 0)
         {
-            _ = FileCalls.Lock(_lock, FileCalls.Unlock);   // unlock explicitly, because a forked child shares the descriptor until it calls exec
-            _ = Libc.Close(_lock);
+            _ = FileCalls.Lock(_lockDescriptor, FileCalls.Unlock);   // unlock explicitly, because a forked child shares the descriptor until it calls exec
+            _ = Libc.Close(_lockDescriptor);
         }
 
-        _ = Libc.Close(_directory);
+        _ = Libc.Close(_directoryDescriptor);
     }
 
     private void Create(string path)
     {
-        if (FileCalls.MakeDirectory(path, FileCalls.OwnerDirectory) == 0 || Libc.Errno == Libc.Eexist) return;
+        if (FileCalls.MakeDirectory(path, FileCalls.OwnerOnlyDirectoryMode) == 0 || Libc.Errno == Libc.Eexist) return;
         var errno = Libc.Errno;
         var parent = System.IO.Path.GetDirectoryName(path);
         if (errno != Libc.Enoent || string.IsNullOrEmpty(parent)) throw CreateError("create the state directory", path, errno);
         Create(parent);
-        if (FileCalls.MakeDirectory(path, FileCalls.OwnerDirectory) != 0 && Libc.Errno != Libc.Eexist) throw CreateError("create the state directory", path);
+        if (FileCalls.MakeDirectory(path, FileCalls.OwnerOnlyDirectoryMode) != 0 && Libc.Errno != Libc.Eexist) throw CreateError("create the state directory", path);
     }
 
     private bool TryLock(out string owner)
     {
         owner = "";
-        _lock = FileCalls.OpenAt(_directory, LockName, FileCalls.ReadWrite | FileCalls.Create | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerFile);
-        if (_lock < 0) throw CreateError("open the lock file", $"{Path}/{LockName}");
-        if (FileCalls.Lock(_lock, FileCalls.LockExclusive | FileCalls.LockNonblocking) != 0)
+        _lockDescriptor = FileCalls.OpenAt(_directoryDescriptor, LockName, FileCalls.ReadWrite | FileCalls.CreateFlag | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerOnlyFileMode);
+        if (_lockDescriptor < 0) throw CreateError("open the lock file", $"{Path}/{LockName}");
+        if (FileCalls.Lock(_lockDescriptor, FileCalls.LockExclusive | FileCalls.LockNonblocking) != 0)
         {
             if (Libc.Errno != Libc.Ewouldblock) throw CreateError("lock", $"{Path}/{LockName}");
-            owner = FileCalls.ReadText(_lock);
+            owner = FileCalls.ReadShortText(_lockDescriptor);
             return false;
         }
 
         var text = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Environment.ProcessId}\n"));
-        return FileCalls.Truncate(_lock, 0) == 0 && FileCalls.TryWrite(_lock, text) ? true : throw CreateError("write the lock file", $"{Path}/{LockName}");
+        return FileCalls.Truncate(_lockDescriptor, 0) == 0 && FileCalls.TryWrite(_lockDescriptor, text) ? true : throw CreateError("write the lock file", $"{Path}/{LockName}");
     }
 
-    private StateException CreateError(string action, string path) => CreateError(action, path, Libc.Errno);
+    private StateDirectoryException CreateError(string action, string path) => CreateError(action, path, Libc.Errno);
 
-    private StateException CreateError(string action, string path, int errno) => new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(errno)}. {_consequence}");
+    private StateDirectoryException CreateError(string action, string path, int errno) => new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(errno)}. {_failureConsequenceText}");
 }

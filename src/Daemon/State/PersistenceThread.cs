@@ -8,7 +8,7 @@ internal sealed class PersistenceThread : IDisposable
     /// <summary>The maximum number of queued writes. The ring queues at most one reservation and one record of each kind, so a full queue indicates a bug.</summary>
     private const int Capacity = 8;
 
-    private readonly BlockingCollection<(Action Write, IReservationSink Sink)> _requests = new(Capacity);
+    private readonly BlockingCollection<(Action Write, IPersistenceResultSink Sink)> _requests = new(Capacity);
     private readonly Action _onFailure;
     private readonly Thread _thread;
 
@@ -22,7 +22,7 @@ internal sealed class PersistenceThread : IDisposable
 
     /// <summary>Queues a write without blocking. A failure is reported to the sink.</summary>
     /// <exception cref="InvalidOperationException">The queue is full or closed.</exception>
-    public void Enqueue(Action write, IReservationSink sink)
+    public void Enqueue(Action write, IPersistenceResultSink sink)
     {
         if (!_requests.TryAdd((write, sink))) throw new InvalidOperationException($"more than {Capacity} writes are queued");
     }
@@ -43,7 +43,7 @@ internal sealed class PersistenceThread : IDisposable
             {
                 write();
             }
-            catch (StateException failure)
+            catch (StateDirectoryException failure)
             {
                 _onFailure();
                 sink.ReservationFailed(failure.Message);

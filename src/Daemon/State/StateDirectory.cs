@@ -6,62 +6,62 @@ using Membership.Totem;
 namespace Membership.Daemon.State;
 
 /// <summary>Records that ring sequence numbers up to <paramref name="UpTo"/> may have been used.</summary>
-internal sealed record Reservation(ulong UpTo);
+internal sealed record RingSequenceReservation(ulong UpTo);
 
 /// <summary>A node's exclusively locked state directory. It holds the ring sequence reservation, the quorum record and the replicated tables.</summary>
 /// <remarks>
 /// See docs/operating/state-directory.md for the format and for recovery. Each reservation is written to both copies in turn before it is confirmed.
 /// Losing one file therefore never loses a confirmed number, however far the number jumped.
 /// </remarks>
-internal sealed class StateDirectory : IReservationStore, IDisposable
+internal sealed class StateDirectory : INodeStateStore, IDisposable
 {
     /// <summary>The number of ring sequence numbers to skip when one reservation file is lost: two reservation blocks.</summary>
-    public const ulong SafetySequences = 2 * TotemNode.ReservationBlock;
+    public const ulong SequencesSkippedOnLostCopy = 2 * TotemNode.RingSequenceBlockSize;
 
-    private const string Consequence = "The node cannot continue, because ring sequence numbers must be saved before they are used. "
+    private const string FailureConsequenceText = "The node cannot continue, because ring sequence numbers must be saved before they are used. "
         + "Fix: free disk space or repair the file system (df, dmesg), and check that the daemon's user owns the directory. Then restart the daemon.";
 
     /// <summary>The format of the reservation file. Its content is the sequence number, 64-bit little-endian.</summary>
-    public static readonly FileFormat<Reservation> ReservationFile = new(
-        "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo), bytes => bytes.Length == 8 ? new Reservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
+    public static readonly StateFileFormat<RingSequenceReservation> ReservationFileFormat = new(
+        "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo), bytes => bytes.Length == 8 ? new RingSequenceReservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
 
     /// <summary>The format of the quorum file. See docs/protocol/wire.md, "Quorum".</summary>
-    public static readonly FileFormat<QuorumRecord> QuorumFile = new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
+    public static readonly StateFileFormat<QuorumRecord> QuorumFileFormat = new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
 
     /// <summary>The format of the tables file, large enough for 500 resources with long commands. See docs/protocol/wire.md, "Replicated tables".</summary>
-    public static readonly FileFormat<TableRecord> TablesFile = new("MBRTABL1", record => record.Encode(), TableRecord.Decode) { BytesMax = 16 * 1024 * 1024 };
+    public static readonly StateFileFormat<PersistedTableState> TablesFileFormat = new("MBRTABL1", record => record.Encode(), PersistedTableState.Decode) { BytesMax = 16 * 1024 * 1024 };
 
     private readonly DurableDirectory _directory;
-    private readonly MirroredFile<Reservation> _reservations;
-    private readonly MirroredFile<QuorumRecord> _records;
-    private readonly MirroredFile<TableRecord> _tables;
+    private readonly MirroredFile<RingSequenceReservation> _reservations;
+    private readonly MirroredFile<QuorumRecord> _quorumRecordFiles;
+    private readonly MirroredFile<PersistedTableState> _tables;
     private readonly PersistenceThread _thread;
     private readonly Action _onWriteFailed;
-    private readonly RecordWriter<QuorumRecord> _recordWriter;
-    private readonly RecordWriter<TableRecord> _tableWriter;
-    private ulong _reserved;
-    private ulong? _used;
+    private readonly LatestRecordWriter<QuorumRecord> _quorumRecordWriter;
+    private readonly LatestRecordWriter<PersistedTableState> _tableWriter;
+    private ulong _reservedUpTo;
+    private ulong? _highestUsedSequence;
     private bool _isDisposed;
 
     private StateDirectory(DurableDirectory directory, bool acceptNewIdentity, TimeProvider time, Action onWriteFailed)
     {
         _onWriteFailed = onWriteFailed;
         _directory = directory;
-        _reservations = new MirroredFile<Reservation>(directory, "ring", ReservationFile);
-        _records = new MirroredFile<QuorumRecord>(directory, "quorum", QuorumFile);
-        _tables = new MirroredFile<TableRecord>(directory, "tables", TablesFile);
+        _reservations = new MirroredFile<RingSequenceReservation>(directory, "ring", ReservationFileFormat);
+        _quorumRecordFiles = new MirroredFile<QuorumRecord>(directory, "quorum", QuorumFileFormat);
+        _tables = new MirroredFile<PersistedTableState>(directory, "tables", TablesFileFormat);
         if ((File.GetUnixFileMode(directory.Path) & UnixFileMode.OtherWrite) != 0)
         {
-            throw new StateException(ExitCode.BadState, $"{directory.Path}: the state directory is world-writable, so any user could roll back the ring sequence numbers. "
+            throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{directory.Path}: the state directory is world-writable, so any user could roll back the ring sequence numbers. "
                 + $"The daemon does not start. Fix: chmod 700 {directory.Path}");
         }
 
-        RingSequence = LoadSequence(acceptNewIdentity, time);
-        Reserve(RingSequence);   // repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers
-        QuorumRecord = LoadRecord(acceptNewIdentity);
+        RingSequence = LoadRingSequence(acceptNewIdentity, time);
+        PersistReservation(RingSequence);   // repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers
+        QuorumRecord = LoadQuorumRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
         _thread = new PersistenceThread(_onWriteFailed);
-        (_recordWriter, _tableWriter) = (new RecordWriter<QuorumRecord>(_thread, _records), new RecordWriter<TableRecord>(_thread, _tables));
+        (_quorumRecordWriter, _tableWriter) = (new LatestRecordWriter<QuorumRecord>(_thread, _quorumRecordFiles), new LatestRecordWriter<PersistedTableState>(_thread, _tables));
     }
 
     /// <summary>The highest ring sequence number that an earlier run may have used, for <c>NodeStartOptions.RingSequence</c>.</summary>
@@ -71,39 +71,39 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     public QuorumRecord? QuorumRecord { get; }
 
     /// <summary>The replicated tables of the previous run, for <c>NodeStartOptions.Tables</c>; null on the first start.</summary>
-    public TableRecord? Tables { get; }
+    public PersistedTableState? Tables { get; }
 
     /// <summary>A warning for the operator about loading the state, such as an unreadable copy; null if there is none.</summary>
-    public string? Warning { get; private set; }
+    public string? LoadWarning { get; private set; }
 
     /// <summary>Creates (mode 0700) or opens the directory, locks it and loads the newest state.</summary>
     /// <param name="onWriteFailed">Called for each failed write, usually on the persistence thread. Must not throw or block.</param>
-    /// <exception cref="StateException">The directory is locked by another daemon or unreadable (exit code 65), or not writable (74). The message gives the path, the cause and the fix.</exception>
+    /// <exception cref="StateDirectoryException">The directory is locked by another daemon or unreadable (exit code 65), or not writable (74). The message gives the path, the cause and the fix.</exception>
     public static StateDirectory Open(string path, bool acceptNewIdentity, TimeProvider? time = null, Action? onWriteFailed = null)
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
-        var directory = DurableDirectory.Open(path, "ring.new", Consequence, out var owner)
-            ?? throw new StateException(ExitCode.BadState, $"{path}: the state directory is in use by another membershipd (process {owner}). This daemon does not start. "
+        var directory = DurableDirectory.Open(path, "ring.new", FailureConsequenceText, out var owner)
+            ?? throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{path}: the state directory is in use by another membershipd (process {owner}). This daemon does not start. "
                 + "Fix: stop the other daemon, or give each daemon its own --state-dir.");
         try
         {
             return new StateDirectory(directory, acceptNewIdentity, time ?? TimeProvider.System, onWriteFailed ?? (static () => { }));
         }
-        catch (StateException)
+        catch (StateDirectoryException)
         {
             directory.Dispose();
             throw;
         }
     }
 
-    public void Request(ulong upTo, IReservationSink sink) => _thread.Enqueue(() => ReserveAndNotify(upTo, sink), sink);
+    public void Request(ulong upTo, IPersistenceResultSink sink) => _thread.Enqueue(() => ReserveAndNotify(upTo, sink), sink);
 
-    public void Persist(QuorumRecord record, IReservationSink sink) => _recordWriter.Write(record, sink.QuorumPersisted, sink);
+    public void Persist(QuorumRecord record, IPersistenceResultSink sink) => _quorumRecordWriter.Write(record, sink.QuorumPersisted, sink);
 
-    public void Persist(TableRecord record, IReservationSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
+    public void Persist(PersistedTableState record, IPersistenceResultSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
 
     /// <summary>Returns the unused part of the reservation after the ring has stopped; the next run continues after <paramref name="used"/>. This keeps restarts from pushing the sequence ahead of the clock, which seeds it if the directory is lost.</summary>
-    public void ReleaseUnusedSequences(ulong used) => _used = used;
+    public void ReleaseUnusedSequences(ulong used) => _highestUsedSequence = used;
 
     /// <summary>Completes pending writes, stops the persistence thread and releases the lock.</summary>
     public void Dispose()
@@ -111,7 +111,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         if (_isDisposed) return;
         _isDisposed = true;
         _thread.Dispose();
-        if (_used < _reserved) WriteUsed(_used.Value);
+        if (_highestUsedSequence < _reservedUpTo) WriteHighestUsedSequence(_highestUsedSequence.Value);
         _directory.Dispose();
     }
 
@@ -119,40 +119,40 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     /// Returns the first ring sequence number of an empty directory: the seconds since 2020. Fencing tokens derive from ring sequence numbers, and external stores remember them even if all nodes lose their state.
     /// Returns 0 if the clock is before 2020, or so far ahead that no higher token would fit.
     /// </summary>
-    private static ulong FirstSequence(TimeProvider time) =>
+    private static ulong ComputeInitialRingSequence(TimeProvider time) =>
         time.GetUtcNow() - new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero) is { TotalSeconds: > 0 and < 1L << 31 } since ? (ulong)since.TotalSeconds : 0;
 
-    private ulong LoadSequence(bool acceptNewIdentity, TimeProvider time)
+    private ulong LoadRingSequence(bool acceptNewIdentity, TimeProvider time)
     {
         var newest = Load(
             _reservations, acceptNewIdentity, "the ring sequence numbers that this node has used are unknown", "it could reuse one",
             "both reservation files were unreadable; starting as a new node as requested (--accept-new-identity). The old files are kept as *.unreadable.");
-        if (newest is null) return FirstSequence(time);
-        if (_reservations.LostCopy is { } lost)
+        if (newest is null) return ComputeInitialRingSequence(time);
+        if (_reservations.LostCopyName is { } lost)
         {
-            AddWarning($"{_directory.Path}/{lost} was missing or unreadable. The other copy is used, and {SafetySequences} ring sequence numbers are "
+            AddWarning($"{_directory.Path}/{lost} was missing or unreadable. The other copy is used, and {SequencesSkippedOnLostCopy} ring sequence numbers are "
                 + "skipped for safety. Both files have been rewritten. If this happens again, check the disk.");
         }
 
-        return _reservations.AreBothValid ? newest.UpTo : newest.UpTo + SafetySequences;
+        return _reservations.AreBothValid ? newest.UpTo : newest.UpTo + SequencesSkippedOnLostCopy;
     }
 
-    private QuorumRecord? LoadRecord(bool acceptNewIdentity)
+    private QuorumRecord? LoadQuorumRecord(bool acceptNewIdentity)
     {
         var newest = Load(
-            _records, acceptNewIdentity, "the voting configuration that this node agreed to is unknown", "it could help form a second quorate partition (split brain)",
+            _quorumRecordFiles, acceptNewIdentity, "the voting configuration that this node agreed to is unknown", "it could help form a second quorate partition (split brain)",
             "both quorum files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
-        WarnIfCopyLost(_records);
+        WarnIfCopyLost(_quorumRecordFiles);
         if (newest?.Voting.ProtocolVersion > ProtocolVersions.Newest)
         {
-            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {ProtocolVersions.Newest}. "
+            throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {ProtocolVersions.Newest}. "
                 + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
         }
 
         return newest;
     }
 
-    private TableRecord? LoadTables(bool acceptNewIdentity)
+    private PersistedTableState? LoadTables(bool acceptNewIdentity)
     {
         var newest = Load(
             _tables, acceptNewIdentity, "earlier operator commands for resources are unknown", "it could start a resource that an operator stopped",
@@ -164,7 +164,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     private void WarnIfCopyLost<T>(MirroredFile<T> files)
         where T : class
     {
-        if (files.LostCopy is null) return;
+        if (files.LostCopyName is null) return;
         AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other copy is used. If this happens again, check the disk.");
     }
 
@@ -173,10 +173,10 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         where T : class
     {
         if (files.Read() is { } newest) return newest;
-        if (files.Unreadable.Count == 0) return null;
+        if (files.UnreadableFileNames.Count == 0) return null;
         if (!acceptNewIdentity)
         {
-            throw new StateException(ExitCode.BadState, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
+            throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
                 + $"The daemon does not start, because {danger}. Fix: make the files readable again. If their content is lost, start once with "
                 + "--accept-new-identity (the files are then kept as *.unreadable).");
         }
@@ -186,30 +186,30 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         return null;
     }
 
-    private void AddWarning(string warning) => Warning = Warning is null ? warning : $"{Warning} {warning}";
+    private void AddWarning(string warning) => LoadWarning = LoadWarning is null ? warning : $"{LoadWarning} {warning}";
 
-    private void WriteUsed(ulong used)
+    private void WriteHighestUsedSequence(ulong used)
     {
         try
         {
-            _reservations.Write(new Reservation(used));
+            _reservations.Write(new RingSequenceReservation(used));
         }
-        catch (StateException)
+        catch (StateDirectoryException)
         {
             _onWriteFailed();   // the larger reservation stays valid, and the next run continues after it
         }
     }
 
-    private void ReserveAndNotify(ulong upTo, IReservationSink sink)
+    private void ReserveAndNotify(ulong upTo, IPersistenceResultSink sink)
     {
-        Reserve(upTo);
+        PersistReservation(upTo);
         sink.Reserved(upTo);
     }
 
     /// <summary>Persists a reservation. It never lowers the current one.</summary>
-    private void Reserve(ulong upTo)
+    private void PersistReservation(ulong upTo)
     {
-        _reserved = Math.Max(upTo, _reserved);
-        _reservations.Write(new Reservation(_reserved));
+        _reservedUpTo = Math.Max(upTo, _reservedUpTo);
+        _reservations.Write(new RingSequenceReservation(_reservedUpTo));
     }
 }

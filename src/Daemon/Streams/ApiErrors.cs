@@ -14,7 +14,7 @@ internal static class ApiErrors
     public const string LeavingMessage = "this node is leaving the cluster. Messages without a receipt were not sent: send them through another node.";
 
     /// <summary>Creates the DAEMON_STOPPED error, which means that the ring thread has stopped.</summary>
-    public static RpcException Stopped(string message) => RichError.Of(StatusCode.Unavailable, "DAEMON_STOPPED", message).ToException();
+    public static RpcException DaemonStopped(string message) => RichError.Of(StatusCode.Unavailable, "DAEMON_STOPPED", message).ToException();
 
     /// <summary>Awaits a result from the ring thread, and converts a stopped ring thread into a gRPC error for the client.</summary>
     /// <exception cref="RpcException">The ring thread has stopped.</exception>
@@ -34,15 +34,15 @@ internal static class ApiErrors
         }
         catch (RingStoppedException stopped)
         {
-            throw Stopped(stopped.Message);
+            throw DaemonStopped(stopped.Message);
         }
     }
 
     /// <summary>Creates the NODE_LEAVING error, which means that this node is leaving the cluster.</summary>
-    public static RpcException Leaving(string message) => RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", message).ToException();
+    public static RpcException NodeLeaving(string message) => RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", message).ToException();
 
     /// <summary>Creates an INVALID_ARGUMENT error for a request that is invalid regardless of the cluster's state.</summary>
-    public static RpcException Invalid(string reason, string message) => RichError.Of(StatusCode.InvalidArgument, reason, message).ToException();
+    public static RpcException InvalidArgument(string reason, string message) => RichError.Of(StatusCode.InvalidArgument, reason, message).ToException();
 
     /// <summary>Returns the id of the configured node with the given number.</summary>
     /// <exception cref="RpcException">No node with that number is configured.</exception>

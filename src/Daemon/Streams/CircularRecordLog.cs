@@ -16,13 +16,13 @@ internal abstract class CircularRecordLog
     public const int DefaultBytes = 16 * 1024 * 1024;
 
     /// <summary>The limit on the total size of payloads stored outside the buffer. Evicting the oldest one also invalidates all earlier records.</summary>
-    public const long LargeBytesMax = 48L * 1024 * 1024;
+    public const long LargePayloadTotalBytesMax = 48L * 1024 * 1024;
 
     /// <summary>The largest payload that is stored inside the circular buffer. Larger payloads get their own arrays.</summary>
     public const int InlineBytesMax = 16 * 1024;
 
     /// <summary>The largest external payload array that is reused for a later payload of the same length. Reuse avoids garbage collections, which pause the ring.</summary>
-    public const int ReusedBytesMax = 128 * 1024;
+    public const int ReusablePayloadBytesMax = 128 * 1024;
 
     // The index, which maps positions to offsets, has one entry per this many records.
     private const int IndexStride = 64;
@@ -32,20 +32,20 @@ internal abstract class CircularRecordLog
 
     private readonly byte[] _buffer;
     private readonly int _mask;
-    private readonly LargePayload?[] _large = new LargePayload?[(int)(LargeBytesMax / InlineBytesMax) + 1];
+    private readonly LargePayload?[] _largePayloads = new LargePayload?[(int)(LargePayloadTotalBytesMax / InlineBytesMax) + 1];
     private readonly IndexEntry[] _index;
     private readonly int _headerBytes;
 
     // Only the writer thread modifies these fields. Readers use the ones that are accessed through Volatile.
-    private long _head;
+    private long _writeOffset;
     private long _nextPosition = 1;
-    private long _lastIndexed = -1;   // The number of the last stride that has an index entry.
+    private long _lastIndexedStride = -1;   // The number of the last stride that has an index entry.
     private long _largeBytes;
     private long _largeFirst;
     private long _largeNext;
     private long _largeWritten;
-    private long _floor;
-    private long _published;
+    private long _lowestValidOffset;
+    private long _publishedOffset;
     private long _publishedPosition;
     private bool _ended;
 
@@ -75,17 +75,17 @@ internal abstract class CircularRecordLog
     public bool HasEnded => Volatile.Read(ref _ended);
 
     /// <summary>The offset just past the last record that is visible to readers.</summary>
-    internal long PublishedOffset => Volatile.Read(ref _published);
+    internal long PublishedOffset => Volatile.Read(ref _publishedOffset);
 
     /// <summary>The lowest valid offset. Data below it has been overwritten or may be overwritten at any moment.</summary>
-    internal long Floor => Volatile.Read(ref _floor);
+    internal long LowestValidOffset => Volatile.Read(ref _lowestValidOffset);
 
     /// <summary>The offset at which the next record will be written. For the writer only.</summary>
-    protected long Head => _head;
+    protected long WriteOffset => _writeOffset;
 
     /// <summary>Returns the data written before an offset (or in total, for <see cref="long.MaxValue"/>) as a multiple of the log's capacity. Data that lags by 1 or more is overwritten. For the writer only.</summary>
     /// <remarks>The buffer and the external payload store fill up independently. Adding their fill levels overestimates, which is the safe direction.</remarks>
-    internal double GetWrittenCapacities(long offset) => Math.Min(offset, _head) / (double)_buffer.Length + LargeBytesBefore(offset) / (double)LargeBytesMax;
+    internal double GetBytesWrittenInCapacities(long offset) => Math.Min(offset, _writeOffset) / (double)_buffer.Length + LargeBytesBefore(offset) / (double)LargePayloadTotalBytesMax;
 
     /// <summary>Marks the log as complete. Call it on the writer thread, or on any thread after the writer has stopped.</summary>
     protected void MarkEnded() => Volatile.Write(ref _ended, true);
@@ -93,7 +93,7 @@ internal abstract class CircularRecordLog
     /// <summary>Makes the appended records visible to readers. For the writer only.</summary>
     protected void MarkPublished()
     {
-        Volatile.Write(ref _published, _head);
+        Volatile.Write(ref _publishedOffset, _writeOffset);
         Volatile.Write(ref _publishedPosition, _nextPosition - 1);
     }
 
@@ -102,7 +102,7 @@ internal abstract class CircularRecordLog
     /// <param name="limit">The offset at which reading stops. Must not exceed <see cref="PublishedOffset"/>.</param>
     /// <param name="record">Receives the record's header.</param>
     /// <param name="at">Receives the record's offset.</param>
-    internal ReadResult Read<T>(ref long next, long limit, out T record, out long at)
+    internal LogReadResult Read<T>(ref long next, long limit, out T record, out long at)
         where T : unmanaged
     {
         (record, at) = (default, next);
@@ -112,11 +112,11 @@ internal abstract class CircularRecordLog
             var bytes = MemoryMarshal.Read<int>(Slice(at, sizeof(int)));
             var header = Slice(at, _headerBytes);
             if (bytes > 0 && header.Length == _headerBytes) record = MemoryMarshal.Read<T>(header);   // The span is shorter only at the end of the buffer.
-            if (!IsIntact(at)) return ReadResult.Overwritten;
+            if (!IsIntact(at)) return LogReadResult.Overwritten;
             next += Math.Abs(bytes);
-            if (bytes > 0) return ReadResult.Event;   // A negative length is the wraparound marker, so keep reading.
+            if (bytes > 0) return LogReadResult.Event;   // A negative length is the wraparound marker, so keep reading.
         }
-        return ReadResult.NoData;
+        return LogReadResult.NoData;
     }
 
     /// <summary>Returns a record's payload without copying it, or false if it has been evicted. The caller must copy the data and then validate it with <see cref="IsIntact(long, RecordPrefix)"/> before trusting it.</summary>
@@ -125,19 +125,19 @@ internal abstract class CircularRecordLog
         payload = Slice(at + _headerBytes, record.IsLarge ? sizeof(int) : record.Size);
         if (!record.IsLarge) return true;
         var slot = MemoryMarshal.Read<int>(payload);
-        var large = IsIntact(at) ? Volatile.Read(ref _large[slot]) : null;
+        var large = IsIntact(at) ? Volatile.Read(ref _largePayloads[slot]) : null;
         payload = large?.Bytes;
         return large?.Position == record.Position;
     }
 
-    /// <summary>Returns true if the payload was not overwritten while the caller was reading it. Payloads larger than <see cref="ReusedBytesMax"/> are never overwritten.</summary>
-    internal bool IsIntact(long at, RecordPrefix record) => record.Size > ReusedBytesMax || IsIntact(at);
+    /// <summary>Returns true if the payload was not overwritten while the caller was reading it. Payloads larger than <see cref="ReusablePayloadBytesMax"/> are never overwritten.</summary>
+    internal bool IsIntact(long at, RecordPrefix record) => record.Size > ReusablePayloadBytesMax || IsIntact(at);
 
     /// <summary>Returns true if none of the data read so far from this offset onward has been overwritten.</summary>
     private bool IsIntact(long offset)
     {
         Volatile.ReadBarrier();   // The data reads must not be reordered after the read of the floor.
-        return Volatile.Read(ref _floor) <= offset;
+        return Volatile.Read(ref _lowestValidOffset) <= offset;
     }
 
     private ReadOnlySpan<byte> Slice(long offset, int bytes)
@@ -149,7 +149,7 @@ internal abstract class CircularRecordLog
     /// <summary>Returns the lowest position after which a reader can resume, because all later records are still stored and indexed.</summary>
     public virtual long GetOldestResumablePosition()
     {
-        var floor = Floor;
+        var floor = LowestValidOffset;
         var oldest = long.MaxValue;
         for (var i = 0; i < _index.Length; i++)
         {
@@ -163,13 +163,13 @@ internal abstract class CircularRecordLog
     protected long? FindOffset(long position)
     {
         var entry = ReadIndex(GetIndexSlot(position));
-        return entry.Position > 0 && GetStride(entry.Position) == GetStride(position) && entry.Offset >= Floor ? entry.Offset : null;
+        return entry.Position > 0 && GetStride(entry.Position) == GetStride(position) && entry.Offset >= LowestValidOffset ? entry.Offset : null;
     }
 
     /// <summary>Consumes a position without writing a record for it. For the writer only.</summary>
     protected long SkipPosition()
     {
-        IndexNext(_head);
+        IndexNext(_writeOffset);
         return _nextPosition++;
     }
 
@@ -192,17 +192,17 @@ internal abstract class CircularRecordLog
     private ref byte AllocateRecord(int payloadBytes, out long at)
     {
         var bytes = (_headerBytes + payloadBytes + 7) & ~7;
-        at = _head;
+        at = _writeOffset;
         var rest = _buffer.Length - (int)(at & _mask);
         if (rest < bytes)
         {
-            RaiseFloor(at + rest);
+            RaiseLowestValidOffset(at + rest);
             // At least 8 bytes remain for the marker, because record sizes are multiples of 8.
             MemoryMarshal.Write(_buffer.AsSpan((int)(at & _mask)), -rest);
             at += rest;
         }
-        RaiseFloor(at + bytes);
-        _head = at + bytes;
+        RaiseLowestValidOffset(at + bytes);
+        _writeOffset = at + bytes;
         ref var record = ref _buffer[(int)(at & _mask)];
         Unsafe.As<byte, RecordPrefix>(ref record) = new RecordPrefix { RecordBytes = bytes, Position = _nextPosition };
         IndexNext(at);
@@ -216,19 +216,19 @@ internal abstract class CircularRecordLog
         byte[]? bytes = null;
         while (_largeFirst < _largeNext)
         {
-            ref var slot = ref _large[_largeFirst % _large.Length];
+            ref var slot = ref _largePayloads[_largeFirst % _largePayloads.Length];
             var oldest = slot!;   // Every slot from _largeFirst up to _largeNext is occupied.
-            if (oldest.Offset >= _floor && _largeBytes + payload.Length <= LargeBytesMax && _largeNext - _largeFirst < _large.Length) break;
-            if (oldest.Offset >= _floor) Volatile.Write(ref _floor, oldest.Offset + 1);
+            if (oldest.Offset >= _lowestValidOffset && _largeBytes + payload.Length <= LargePayloadTotalBytesMax && _largeNext - _largeFirst < _largePayloads.Length) break;
+            if (oldest.Offset >= _lowestValidOffset) Volatile.Write(ref _lowestValidOffset, oldest.Offset + 1);
             _largeBytes -= oldest.Bytes.Length;
             Volatile.Write(ref slot, null);
             _largeFirst++;
-            if (oldest.Bytes.Length == payload.Length && payload.Length <= ReusedBytesMax) bytes = oldest.Bytes;
+            if (oldest.Bytes.Length == payload.Length && payload.Length <= ReusablePayloadBytesMax) bytes = oldest.Bytes;
         }
         Interlocked.MemoryBarrier();   // Readers must see the new floor before any data below it changes.
         payload.CopyTo(bytes ??= GC.AllocateUninitializedArray<byte>(payload.Length));
-        var free = (int)(_largeNext % _large.Length);
-        Volatile.Write(ref _large[free], new LargePayload(at, _nextPosition - 1, _largeWritten, bytes));
+        var free = (int)(_largeNext % _largePayloads.Length);
+        Volatile.Write(ref _largePayloads[free], new LargePayload(at, _nextPosition - 1, _largeWritten, bytes));
         _largeNext++;
         _largeBytes += payload.Length;
         _largeWritten += payload.Length;
@@ -237,7 +237,7 @@ internal abstract class CircularRecordLog
 
     private void IndexNext(long offset)
     {
-        if (GetStride(_nextPosition) != _lastIndexed) WriteIndex(_nextPosition, offset);
+        if (GetStride(_nextPosition) != _lastIndexedStride) WriteIndex(_nextPosition, offset);
     }
 
     // An entry has two fields, so it cannot be written atomically. Its position is cleared first and set last, which lets a reader detect and ignore a half-written entry.
@@ -247,7 +247,7 @@ internal abstract class CircularRecordLog
         Volatile.Write(ref entry.Position, 0);
         Volatile.Write(ref entry.Offset, offset);
         Volatile.Write(ref entry.Position, position);
-        _lastIndexed = GetStride(position);
+        _lastIndexedStride = GetStride(position);
     }
 
     private static long GetStride(long position) => (position - 1) / IndexStride;
@@ -262,10 +262,10 @@ internal abstract class CircularRecordLog
         return Volatile.Read(ref entry.Position) == position ? new IndexEntry { Position = position, Offset = offset } : default;
     }
 
-    private void RaiseFloor(long end)
+    private void RaiseLowestValidOffset(long end)
     {
-        if (end - _buffer.Length <= _floor) return;
-        Volatile.Write(ref _floor, end - _buffer.Length + FloorStepBytes);
+        if (end - _buffer.Length <= _lowestValidOffset) return;
+        Volatile.Write(ref _lowestValidOffset, end - _buffer.Length + FloorStepBytes);
         Interlocked.MemoryBarrier();   // Readers must see the new floor before any data below it changes.
     }
 
@@ -276,10 +276,10 @@ internal abstract class CircularRecordLog
         while (low < high)
         {
             var middle = low + (high - low) / 2;
-            if (_large[middle % _large.Length]!.Offset < offset) low = middle + 1;   // Every slot from _largeFirst up to _largeNext is occupied.
+            if (_largePayloads[middle % _largePayloads.Length]!.Offset < offset) low = middle + 1;   // Every slot from _largeFirst up to _largeNext is occupied.
             else high = middle;
         }
-        return low == _largeNext ? _largeWritten : _large[low % _large.Length]!.CumulativeBytesBefore;
+        return low == _largeNext ? _largeWritten : _largePayloads[low % _largePayloads.Length]!.CumulativeBytesBefore;
     }
 
     private struct IndexEntry
@@ -313,7 +313,7 @@ internal struct RecordPrefix
 }
 
 /// <summary>The result of reading the next record from a log.</summary>
-internal enum ReadResult
+internal enum LogReadResult
 {
     /// <summary>An event was read.</summary>
     Event,

@@ -12,14 +12,14 @@ internal interface IBackpressureReader
 /// <summary>Computes how much the ring thread should throttle itself so that it does not overwrite records that active readers still need.</summary>
 /// <remarks>
 /// The ring thread runs at high priority and can order messages faster than the client threads can consume them. While it pauses, the token waits, so the whole ring slows to the speed of the readers.
-/// Only readers that make progress count. A reader that consumes less than 1/<see cref="StepsPerLog"/> of the log within <see cref="ProgressTimeout"/> is ignored, and is disconnected once it is overrun or has stalled for too long.
-/// While all readers lag by less than <see cref="ThrottleThreshold"/> of the log, the only cost is one check of their offsets per 1/<see cref="StepsPerLog"/> of the log.
+/// Only readers that make progress count. A reader that consumes less than 1/<see cref="ChecksPerLogCapacity"/> of the log within <see cref="ProgressTimeout"/> is ignored, and is disconnected once it is overrun or has stalled for too long.
+/// While all readers lag by less than <see cref="ThrottleThreshold"/> of the log, the only cost is one check of their offsets per 1/<see cref="ChecksPerLogCapacity"/> of the log.
 /// </remarks>
 /// <param name="log">The log that the readers consume.</param>
 internal sealed class ReaderBackpressure(CircularRecordLog log)
 {
     /// <summary>The number of times that the readers' offsets are checked while one full log is written.</summary>
-    public const int StepsPerLog = 256;
+    public const int ChecksPerLogCapacity = 256;
 
     /// <summary>The unread fraction of the log above which the writer is throttled. It is small because any backlog adds directly to delivery latency.</summary>
     public const double ThrottleThreshold = 1.0 / 64;
@@ -33,7 +33,7 @@ internal sealed class ReaderBackpressure(CircularRecordLog log)
     private bool _isThrottling;
 
     /// <summary>Tracks a reader until the returned registration is disposed. Thread-safe.</summary>
-    public IDisposable Add(IBackpressureReader reader)
+    public IDisposable TrackReader(IBackpressureReader reader)
     {
         var progress = new ReaderProgress(this, log, reader);
         lock (_gate) Volatile.Write(ref _readers, [.. _readers, progress]);
@@ -41,10 +41,10 @@ internal sealed class ReaderBackpressure(CircularRecordLog log)
     }
 
     /// <summary>Returns the fraction of the maximum pause that the writer should wait, from 0 (the normal case) to 1 (the whole log is unread). Only the writer may call it, after each batch.</summary>
-    public double ComputePressure(Instant now)
+    public double ComputePauseFraction(Instant now)
     {
-        var written = log.GetWrittenCapacities(long.MaxValue);
-        if (!_isThrottling && written - _writtenAtLastCheck < 1.0 / StepsPerLog) return 0;
+        var written = log.GetBytesWrittenInCapacities(long.MaxValue);
+        if (!_isThrottling && written - _writtenAtLastCheck < 1.0 / ChecksPerLogCapacity) return 0;
         _writtenAtLastCheck = written;
         var lag = 0.0;
         foreach (var progress in Volatile.Read(ref _readers)) lag = Math.Max(lag, progress.ComputeLag(written, now));
@@ -67,9 +67,9 @@ internal sealed class ReaderBackpressure(CircularRecordLog log)
         public double ComputeLag(double written, Instant now)
         {
             var unread = reader.FirstUnreadOffset;
-            var at = unread == long.MaxValue ? written : log.GetWrittenCapacities(unread);
+            var at = unread == long.MaxValue ? written : log.GetBytesWrittenInCapacities(unread);
             var lag = written - at;
-            if (lag <= ThrottleThreshold || at - _lastProgress >= 1.0 / StepsPerLog) (_lastProgress, _lastProgressAt) = (at, now);
+            if (lag <= ThrottleThreshold || at - _lastProgress >= 1.0 / ChecksPerLogCapacity) (_lastProgress, _lastProgressAt) = (at, now);
             return now - _lastProgressAt < ProgressTimeout ? lag : 0;
         }
 

@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Maps each in-flight message of this node, by its counter, to the stream that awaits its receipt. Use only on the ring thread, except for <see cref="FailAll"/> after that thread has stopped.</summary>
+/// <summary>Maps each in-flight message of this node, by its counter, to the stream that awaits its receipt. Use only on the ring thread, except for <see cref="FailAllReceipts"/> after that thread has stopped.</summary>
 internal sealed class ReceiptTable
 {
     /// <summary>The failure text for a message that had no sequence number yet when its node left the cluster.</summary>
@@ -26,7 +26,7 @@ internal sealed class ReceiptTable
     public const string NotJoinedText = "not sent: the session is not a member of the group, or is leaving it";
 
     /// <summary>The failure text for a message that was ordered after its sender's group membership had ended.</summary>
-    public const string DroppedText = "not delivered to any member: the sender's group membership ended before the message was ordered";
+    public const string SenderLeftGroupText = "not delivered to any member: the sender's group membership ended before the message was ordered";
 
     private const int InitialEntries = 4096;
 
@@ -44,11 +44,11 @@ internal sealed class ReceiptTable
     public string TooLargeText { get; }
 
     /// <summary>Returns the failure text for a message that the node rejected with the given status.</summary>
-    public string GetFailureText(GroupStatus status) => status switch
+    public string GetFailureText(GroupRequestStatus status) => status switch
     {
-        GroupStatus.TooLarge => TooLargeText,
-        GroupStatus.NotJoined => NotJoinedText,
-        GroupStatus.NotRunning => "not sent: this node is leaving the cluster or has not started yet",
+        GroupRequestStatus.TooLarge => TooLargeText,
+        GroupRequestStatus.NotJoined => NotJoinedText,
+        GroupRequestStatus.NotRunning => "not sent: this node is leaving the cluster or has not started yet",
         _ => throw new UnreachableException($"unexpected send status: {status}"),
     };
 
@@ -61,7 +61,7 @@ internal sealed class ReceiptTable
         _lastRegisteredCounter = Math.Max(_lastRegisteredCounter, counter);
         if (_earlyDeliveries.Count > 0 && _earlyDeliveries.Remove(counter, out var early))
         {
-            window.Deliver(tag, early.Delivery, early.Time);
+            window.MarkDelivered(tag, early.Delivery, early.Time);
             MarkForWake(window);
             return;
         }
@@ -75,7 +75,7 @@ internal sealed class ReceiptTable
         ref var entry = ref GetEntry(delivery.Counter);
         if (entry.Window is not null && entry.Counter == delivery.Counter)
         {
-            entry.Window.Deliver(entry.Tag, delivery, time);
+            entry.Window.MarkDelivered(entry.Tag, delivery, time);
             MarkForWake(entry.Window);
             entry = default;
         }
@@ -83,16 +83,16 @@ internal sealed class ReceiptTable
     }
 
     /// <summary>Fails the receipt of a local message that was never ordered and will not be delivered.</summary>
-    public void OnNeverOrdered(ulong counter, long time) => Fail(counter, NeverOrderedText, time);
+    public void OnNeverOrdered(ulong counter, long time) => FailReceipt(counter, NeverOrderedText, time);
 
     /// <summary>Fails the receipt of a local message that was ordered but is not delivered to any member.</summary>
-    public void OnDropped(ulong counter, long time) => Fail(counter, DroppedText, time);
+    public void OnDropped(ulong counter, long time) => FailReceipt(counter, SenderLeftGroupText, time);
 
-    private void Fail(ulong counter, string failure, long time)
+    private void FailReceipt(ulong counter, string failure, long time)
     {
         ref var entry = ref GetEntry(counter);
         if (entry.Window is null || entry.Counter != counter) return;
-        entry.Window.Fail(entry.Tag, counter, failure, time);
+        entry.Window.MarkFailed(entry.Tag, counter, failure, time);
         MarkForWake(entry.Window);
         entry = default;
     }
@@ -111,7 +111,7 @@ internal sealed class ReceiptTable
         foreach (var window in _windowsToWake)
         {
             if (wakes is null) window.ResultsAvailable.Raise();
-            else wakes.Raise(window.ResultsAvailable);
+            else wakes.RaiseOrDefer(window.ResultsAvailable);
         }
         _windowsToWake.Clear();
         _lastMarkedWindow = null;
@@ -119,15 +119,15 @@ internal sealed class ReceiptTable
     }
 
     /// <summary>Fails the remaining receipts as in doubt after this node has left the cluster. Unordered messages have already been failed, so the remaining ones were ordered but will not be delivered here.</summary>
-    public void OnNodeLeft(long time) => FailAll(OrderedButUndeliveredText, time);
+    public void OnNodeLeft(long time) => FailAllReceipts(OrderedButUndeliveredText, time);
 
     /// <summary>Fails all pending receipts. Call it on the ring thread, or after that thread has stopped.</summary>
-    public void FailAll(string failure, long time)
+    public void FailAllReceipts(string failure, long time)
     {
         foreach (ref var entry in _entries.AsSpan())
         {
             if (entry.Window is null) continue;
-            entry.Window.Fail(entry.Tag, entry.Counter, failure, time);
+            entry.Window.MarkFailed(entry.Tag, entry.Counter, failure, time);
             MarkForWake(entry.Window);
             entry = default;
         }

@@ -25,7 +25,7 @@ internal readonly record struct SendOutcome(ulong Counter, string? Failure, Ring
 /// Three parties use the window. The request reader task reserves slots and submits messages, the ring thread fills in the results, and the response writer task drains the slots in order.
 /// A full window blocks the request reader and therefore the client. Slots are allocated in blocks that exist only while in use, so an idle stream needs almost no memory.
 /// </remarks>
-internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvailable) : ISubmitSink
+internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvailable) : ISubmitResultSink
 {
     /// <summary>The maximum number of messages per stream that can await a receipt. Beyond that, the client is blocked.</summary>
     public const int Capacity = 8192;
@@ -36,35 +36,35 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     private const int SlotsPerBlock = 512;
 
     // One spare block ensures that the block being drained is never the one being filled after a wraparound.
-    private const int Blocks = Capacity / SlotsPerBlock + 1;
+    private const int BlockCount = Capacity / SlotsPerBlock + 1;
 
     private const int Waiting = 0;
     private const int Delivered = 1;
     private const int Failed = 2;
 
-    private readonly Slot[]?[] _blocks = new Slot[]?[Blocks];
+    private readonly Slot[]?[] _blocks = new Slot[]?[BlockCount];
     private readonly BatchSignal _slotsFreed = new();
     private readonly BatchSignal _submitsProcessed = new();
     private Slot[]? _spareBlock;
-    private long _reserved;
+    private long _reservedCount;
     private long _queuedBytes;   // Request reader: bytes submitted since it last saw that all its messages had been processed.
     private long _processedCount;
     private long _unpublishedProcessedCount;   // Ring thread: results of the current submission, published together with its last result.
-    private long _drained;
-    private long _dequeued;   // Response writer: the slots drained so far, including those not yet published as free.
-    private bool _complete;
+    private long _releasedCount;
+    private long _dequeuedCount;   // Response writer: the slots drained so far, including those not yet published as free.
+    private bool _isComplete;
 
     /// <summary>The signal that is raised when <see cref="TryDequeue"/> may have a new result.</summary>
     public BatchSignal ResultsAvailable => resultsAvailable;
 
     /// <summary>True while <see cref="ReserveAsync"/> would have to wait. For the request reader task only.</summary>
-    public bool IsFull => FreeSlots <= 0;
+    public bool IsFull => FreeSlotCount <= 0;
 
     /// <summary>The number of slots that can be reserved without waiting. For the request reader task only.</summary>
-    public int FreeSlots => Capacity - (int)(_reserved - Volatile.Read(ref _drained));
+    public int FreeSlotCount => Capacity - (int)(_reservedCount - Volatile.Read(ref _releasedCount));
 
     /// <summary>True once all slots have been drained and no more will be reserved.</summary>
-    public bool HasEnded => Volatile.Read(ref _complete) && Volatile.Read(ref _drained) == Volatile.Read(ref _reserved);
+    public bool HasEnded => Volatile.Read(ref _isComplete) && Volatile.Read(ref _releasedCount) == Volatile.Read(ref _reservedCount);
 
     /// <summary>Reserves the next slot and returns its tag, waiting while the window is full. For the request reader task only.</summary>
     /// <param name="receiptOnFailureOnly">True if the sender wants a receipt only on failure.</param>
@@ -73,31 +73,31 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     {
         while (IsFull)
         {
-            var armed = _slotsFreed.Arm();
+            var armed = _slotsFreed.WaitForNextRaise();
             if (!IsFull) break;
             await armed.WaitAsync(cancellationToken);
         }
         Reserve(1, bytes: 0, receiptOnFailureOnly);
-        return (ulong)_reserved - 1;
+        return (ulong)_reservedCount - 1;
     }
 
-    /// <summary>Reserves slots for small messages that are submitted together with the previous message. The count must not exceed <see cref="FreeSlots"/>. For the request reader task only.</summary>
+    /// <summary>Reserves slots for small messages that are submitted together with the previous message. The count must not exceed <see cref="FreeSlotCount"/>. For the request reader task only.</summary>
     public void Reserve(int count, int bytes, bool receiptOnFailureOnly)
     {
-        for (var slot = (ulong)_reserved; slot < (ulong)(_reserved + count); slot++)
+        for (var slot = (ulong)_reservedCount; slot < (ulong)(_reservedCount + count); slot++)
         {
             ref var block = ref _blocks[GetBlockIndex(slot)];
             if (block is null) Volatile.Write(ref block, Interlocked.Exchange(ref _spareBlock, null) ?? new Slot[SlotsPerBlock]);
             if (receiptOnFailureOnly) block[slot % SlotsPerBlock].ReceiptOnFailureOnly = true;
         }
         _queuedBytes += bytes;
-        Volatile.Write(ref _reserved, _reserved + count);
+        Volatile.Write(ref _reservedCount, _reservedCount + count);
     }
 
     /// <summary>Signals that no more slots will be reserved. For the request reader task only.</summary>
     public void Complete()
     {
-        Volatile.Write(ref _complete, true);
+        Volatile.Write(ref _isComplete, true);
         resultsAvailable.Raise();
     }
 
@@ -106,10 +106,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     /// <param name="unsubmittedCount">The number of most recently reserved slots whose messages have not been submitted yet.</param>
     public async ValueTask WaitUntilSubmitsProcessedAsync(CancellationToken cancellationToken, int unsubmittedCount = 0)
     {
-        while (Volatile.Read(ref _processedCount) < _reserved - unsubmittedCount)
+        while (Volatile.Read(ref _processedCount) < _reservedCount - unsubmittedCount)
         {
-            var armed = _submitsProcessed.Arm();
-            if (Volatile.Read(ref _processedCount) >= _reserved - unsubmittedCount) return;
+            var armed = _submitsProcessed.WaitForNextRaise();
+            if (Volatile.Read(ref _processedCount) >= _reservedCount - unsubmittedCount) return;
             await armed.WaitAsync(cancellationToken);
         }
     }
@@ -131,7 +131,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
             }
             catch (OperationCanceledException)
             {
-                Reject(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));   // A slot without a result would keep the stream open forever.
+                MarkRejected(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));   // A slot without a result would keep the stream open forever.
                 throw;
             }
             _queuedBytes = 0;
@@ -140,9 +140,9 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     }
 
     /// <summary>Fails a message that never reached the ring thread. For the request reader task only.</summary>
-    public void Reject(ulong tag, string failure, long time)
+    public void MarkRejected(ulong tag, string failure, long time)
     {
-        Fail(tag, 0, failure, time);
+        MarkFailed(tag, 0, failure, time);
         Interlocked.Increment(ref _processedCount);
         resultsAvailable.Raise();
     }
@@ -157,17 +157,17 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
             _unpublishedProcessedCount = 0;
             _submitsProcessed.Raise();
         }
-        if (result.Status == GroupStatus.Accepted)
+        if (result.Status == GroupRequestStatus.Accepted)
         {
             table.Register(result.Counter, this, tag);
             return;
         }
-        Fail(tag, 0, table.GetFailureText(result.Status), table.Now);
+        MarkFailed(tag, 0, table.GetFailureText(result.Status), table.Now);
         table.MarkForWake(this);
     }
 
     /// <summary>Records that a message was delivered, with its position in the total order. Call only on the ring thread.</summary>
-    public void Deliver(ulong tag, in Delivery delivery, long time)
+    public void MarkDelivered(ulong tag, in Delivery delivery, long time)
     {
         ref var slot = ref GetSlot(tag);
         slot.Counter = delivery.Counter;
@@ -179,7 +179,7 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     }
 
     /// <summary>Records that a message will not be delivered on this node. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
-    public void Fail(ulong tag, ulong counter, string failure, long time)
+    public void MarkFailed(ulong tag, ulong counter, string failure, long time)
     {
         ref var slot = ref GetSlot(tag);
         slot.Counter = counter;
@@ -192,8 +192,8 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     public bool TryDequeue(out SendOutcome outcome)
     {
         outcome = default;
-        if (_dequeued >= Volatile.Read(ref _reserved)) return false;
-        ref var slot = ref GetSlot((ulong)_dequeued);
+        if (_dequeuedCount >= Volatile.Read(ref _reservedCount)) return false;
+        ref var slot = ref GetSlot((ulong)_dequeuedCount);
         var state = Volatile.Read(ref slot.State);
         if (state == Waiting) return false;
         outcome = state == Delivered
@@ -204,12 +204,12 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     }
 
     /// <summary>Dequeues the messages that were delivered directly after the given one in the same frame, and returns their count. For the response writer task only.</summary>
-    public int DequeueRun(in SendOutcome first)
+    public int DequeueRestOfFrame(in SendOutcome first)
     {
         var count = 0;
-        for (var reserved = Volatile.Read(ref _reserved); _dequeued < reserved && first.Failure is null; count++)
+        for (var reserved = Volatile.Read(ref _reservedCount); _dequeuedCount < reserved && first.Failure is null; count++)
         {
-            ref var slot = ref GetSlot((ulong)_dequeued);
+            ref var slot = ref GetSlot((ulong)_dequeuedCount);
             // Counter and time need no comparison: the messages of a frame have consecutive counters and one delivery time.
             var follows = Volatile.Read(ref slot.State) == Delivered && !slot.ReceiptOnFailureOnly && slot.Index == first.Index + count + 1 && slot.Seq == first.Seq && slot.Ring == first.Ring;
             if (!follows) break;
@@ -221,34 +221,34 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
     /// <summary>Frees the drained slots for new messages. For the response writer task only.</summary>
     public void ReleaseDequeued()
     {
-        if (_dequeued == _drained) return;
-        Volatile.Write(ref _drained, _dequeued);
+        if (_dequeuedCount == _releasedCount) return;
+        Volatile.Write(ref _releasedCount, _dequeuedCount);
         _slotsFreed.Raise();
     }
 
     /// <summary>Waits until <see cref="TryDequeue"/> has a result. Returns false once all slots have been drained and no more will be reserved. For the response writer task only.</summary>
-    public async ValueTask<bool> WaitAsync(CancellationToken cancellationToken)
+    public async ValueTask<bool> WaitForResultAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            var armed = resultsAvailable.Arm();
+            var armed = resultsAvailable.WaitForNextRaise();
             if (HasNext) return true;
             if (HasEnded) return false;
             await armed.WaitAsync(cancellationToken);
         }
     }
 
-    private bool HasNext => _dequeued < Volatile.Read(ref _reserved) && Volatile.Read(ref GetSlot((ulong)_dequeued).State) != Waiting;
+    private bool HasNext => _dequeuedCount < Volatile.Read(ref _reservedCount) && Volatile.Read(ref GetSlot((ulong)_dequeuedCount).State) != Waiting;
 
-    private static int GetBlockIndex(ulong tag) => (int)(tag / SlotsPerBlock % Blocks);
+    private static int GetBlockIndex(ulong tag) => (int)(tag / SlotsPerBlock % BlockCount);
 
     private ref Slot GetSlot(ulong tag) => ref Volatile.Read(ref _blocks[GetBlockIndex(tag)])![tag % SlotsPerBlock];   // A reserved slot always has an allocated block.
 
     private void ClearSlot(ref Slot slot)
     {
         slot = default;
-        if (++_dequeued % SlotsPerBlock != 0) return;
-        var block = Interlocked.Exchange(ref _blocks[GetBlockIndex((ulong)_dequeued - 1)], null);
+        if (++_dequeuedCount % SlotsPerBlock != 0) return;
+        var block = Interlocked.Exchange(ref _blocks[GetBlockIndex((ulong)_dequeuedCount - 1)], null);
         Volatile.Write(ref _spareBlock, block);
     }
 

@@ -30,30 +30,30 @@ internal abstract class ResponseEncoder
 
     private const int SpareBytes = 4096;
 
-    private byte[] _bytes;
-    private int _events;
+    private byte[] _buffer;
+    private int _eventCount;
     private RingId _ring = RingId.None;   // The ring of the last encoded receipt.
     private byte[] _ringText = [];
 
     /// <param name="bytes">The initial buffer size.</param>
-    protected ResponseEncoder(int bytes = FullResponseBytes + SpareBytes) => (_bytes, Length) = (new byte[bytes], LengthPrefixBytes);
+    protected ResponseEncoder(int bytes = FullResponseBytes + SpareBytes) => (_buffer, Length) = (new byte[bytes], LengthPrefixBytes);
 
     /// <summary>True if the response must be sent before another event is added.</summary>
-    public bool IsFull => Length >= FullResponseBytes || _events >= FullResponseEvents;
+    public bool IsFull => Length >= FullResponseBytes || _eventCount >= FullResponseEvents;
 
     /// <summary>True if the response contains no events.</summary>
-    public bool IsEmpty => _events == 0;
+    public bool IsEmpty => _eventCount == 0;
 
     /// <summary>The bytes encoded so far. Valid until <see cref="Clear"/> is called.</summary>
-    public ReadOnlyMemory<byte> Response => _bytes.AsMemory(LengthPrefixBytes, Length - LengthPrefixBytes);
+    public ReadOnlyMemory<byte> Response => _buffer.AsMemory(LengthPrefixBytes, Length - LengthPrefixBytes);
 
     /// <summary>The encoded response with a length prefix, as <see cref="FastPath.FastPathConnection{T}"/> sends it.</summary>
     public ReadOnlyMemory<byte> LengthPrefixedResponse
     {
         get
         {
-            BinaryPrimitives.WriteInt32LittleEndian(_bytes, Length - LengthPrefixBytes);
-            return _bytes.AsMemory(0, Length);
+            BinaryPrimitives.WriteInt32LittleEndian(_buffer, Length - LengthPrefixBytes);
+            return _buffer.AsMemory(0, Length);
         }
     }
 
@@ -63,18 +63,18 @@ internal abstract class ResponseEncoder
     /// <summary>Resets the encoder for the next response.</summary>
     public virtual void Clear()
     {
-        (Length, _events) = (LengthPrefixBytes, 0);
-        if (_bytes.Length > 4 * FullResponseBytes) _bytes = new byte[FullResponseBytes + SpareBytes];   // Do not keep an oversized buffer because of one large message.
+        (Length, _eventCount) = (LengthPrefixBytes, 0);
+        if (_buffer.Length > 4 * FullResponseBytes) _buffer = new byte[FullResponseBytes + SpareBytes];   // Do not keep an oversized buffer because of one large message.
     }
 
     /// <summary>Increments the number of events in the response.</summary>
-    protected void CountEvent() => _events++;
+    protected void CountEvent() => _eventCount++;
 
     /// <summary>Removes a partly written event by truncating the response to the given length and decrementing the event count.</summary>
     protected void RollBackEvent(int length)
     {
         Length = length;
-        _events--;
+        _eventCount--;
     }
 
     /// <summary>Removes the most recently written fields by truncating the response to the given length.</summary>
@@ -83,14 +83,14 @@ internal abstract class ResponseEncoder
     /// <summary>Grows the buffer, if necessary, so that the given number of additional bytes fits.</summary>
     protected void EnsureCapacity(int additionalBytes)
     {
-        if (_bytes.Length - Length >= additionalBytes) return;
-        Array.Resize(ref _bytes, Math.Max(Length + additionalBytes, Math.Min(2 * _bytes.Length, FullResponseBytes + SpareBytes)));
+        if (_buffer.Length - Length >= additionalBytes) return;
+        Array.Resize(ref _buffer, Math.Max(Length + additionalBytes, Math.Min(2 * _buffer.Length, FullResponseBytes + SpareBytes)));
     }
 
     /// <summary>Appends the given number of bytes and returns them for the caller to fill.</summary>
     protected Span<byte> AppendSpan(int count)
     {
-        var span = _bytes.AsSpan(Length, count);
+        var span = _buffer.AsSpan(Length, count);
         Length += count;
         return span;
     }
@@ -143,26 +143,26 @@ internal abstract class ResponseEncoder
     }
 
     /// <summary>Starts an embedded message with the given minimum length. Finish it with <see cref="EndMessage"/>.</summary>
-    protected OpenMessage BeginMessage(int field, int minLength)
+    protected OpenMessageOffsets BeginMessage(int field, int minLength)
     {
         var lengthAt = Length + 1;
         WriteLengthPrefix(field, minLength);
-        return new OpenMessage(lengthAt, Length);
+        return new OpenMessageOffsets(lengthAt, Length);
     }
 
     /// <summary>Finishes an embedded message, fills in its length prefix and returns the length. If the prefix needs more bytes than were reserved, which is rare, the body is moved. The encoding must match protobuf's exactly, because clients use those sizes for flow control.</summary>
-    protected int EndMessage(OpenMessage message)
+    protected int EndMessage(OpenMessageOffsets message)
     {
         var (at, length) = (message.LengthOffset, Length - message.BodyOffset);
         var body = at + Varint.Length((ulong)length);
         if (body != message.BodyOffset)
         {
-            _bytes.AsSpan(message.BodyOffset, length).CopyTo(_bytes.AsSpan(body));
+            _buffer.AsSpan(message.BodyOffset, length).CopyTo(_buffer.AsSpan(body));
             Length = body + length;
         }
         var rest = length;
-        for (; at < body - 1; at++, rest >>= 7) _bytes[at] = (byte)(rest | 0x80);
-        _bytes[at] = (byte)rest;
+        for (; at < body - 1; at++, rest >>= 7) _buffer[at] = (byte)(rest | 0x80);
+        _buffer[at] = (byte)rest;
         return length;
     }
 
@@ -171,12 +171,12 @@ internal abstract class ResponseEncoder
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void WriteTagAndValue(int tag, ulong value)
     {
-        var destination = _bytes.AsSpan(Length);
+        var destination = _buffer.AsSpan(Length);
         destination[0] = (byte)tag;
         destination[1] = (byte)value;
         Length += value < 0x80 ? 2 : 1 + Varint.Write(destination[1..], value);
     }
 
     /// <summary>The offsets of an embedded message that has been started but whose length is not known yet.</summary>
-    protected readonly record struct OpenMessage(int LengthOffset, int BodyOffset);
+    protected readonly record struct OpenMessageOffsets(int LengthOffset, int BodyOffset);
 }

@@ -18,10 +18,10 @@ internal abstract class RevisionHistory<T>
 
     private readonly T?[] _entries = new T?[Capacity];
     private readonly BatchSignal _signal = new();
-    private ulong _last;
+    private ulong _lastRevision;
 
     /// <summary>The revision of the newest entry, or 0 if the history is empty.</summary>
-    public ulong LastRevision => Volatile.Read(ref _last);
+    public ulong LastRevision => Volatile.Read(ref _lastRevision);
 
     /// <summary>The oldest revision that is still retained, or 0 if the history is empty.</summary>
     public ulong OldestRevision => LastRevision <= Capacity ? Math.Min(1, LastRevision) : LastRevision - Capacity + 1;
@@ -30,7 +30,7 @@ internal abstract class RevisionHistory<T>
     public T? Current => Find(LastRevision);
 
     /// <summary>Wakes the tasks that are waiting for a new entry. The ring thread calls it once per batch that added entries.</summary>
-    public void Publish() => _signal.Raise();
+    public void WakeWaiters() => _signal.Raise();
 
     /// <summary>Returns the entry with the given revision, or null if it does not exist yet or is no longer retained.</summary>
     public T? Find(ulong revision)
@@ -40,23 +40,23 @@ internal abstract class RevisionHistory<T>
     }
 
     /// <summary>Waits until the history has an entry newer than <paramref name="revision"/>.</summary>
-    public async ValueTask WaitAsync(ulong revision, CancellationToken cancellationToken)
+    public async ValueTask WaitForNewerRevisionAsync(ulong revision, CancellationToken cancellationToken)
     {
         while (LastRevision <= revision)
         {
-            var armed = _signal.Arm();
+            var armed = _signal.WaitForNextRaise();
             if (LastRevision > revision) return;
             await armed.WaitAsync(cancellationToken);
         }
     }
 
     /// <summary>The revision that the next entry must have. Read only on the ring thread.</summary>
-    protected ulong NextRevision => _last + 1;
+    protected ulong NextRevision => _lastRevision + 1;
 
     /// <summary>Appends an entry, whose revision must be <see cref="NextRevision"/>. Call only on the ring thread.</summary>
     protected void Append(T entry)
     {
         Volatile.Write(ref _entries[entry.Revision % Capacity], entry);
-        Volatile.Write(ref _last, entry.Revision);
+        Volatile.Write(ref _lastRevision, entry.Revision);
     }
 }

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Streams;
 internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemonModule
 {
     /// <summary>The maximum number of a client's groups that a log line names. Further groups are only counted.</summary>
-    public const int GroupsNamedMax = 8;
+    public const int LoggedGroupNamesMax = 8;
 
     /// <summary>The disconnect reason for a client whose unread events were overwritten in the log.</summary>
     public const string OverrunReason = "the client read too slowly, and its unread events were overwritten.";
@@ -21,11 +21,11 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly LogRateLimiter _folding = new(time);
+    private readonly LogRateLimiter _rateLimiter = new(time);
     private long? _lastDisconnectAt;
 
     /// <summary>The time since a slow client was last disconnected, or null if none was.</summary>
-    public TimeSpan? SinceLastDisconnect
+    public TimeSpan? TimeSinceLastDisconnect
     {
         get
         {
@@ -45,7 +45,7 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
         lock (_gate)
         {
             _lastDisconnectAt = time.GetTimestamp();
-            if (_folding.ShouldLog($"{client} from {streamDescription}")) Log.ClientDisconnected(logger, client, streamDescription, reason, nextStep);
+            if (_rateLimiter.ShouldLog($"{client} from {streamDescription}")) Log.ClientDisconnected(logger, client, streamDescription, reason, nextStep);
         }
     }
 
@@ -53,8 +53,8 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
     public static string FormatGroupList(IReadOnlyCollection<string> groups)
     {
         if (groups.Count == 0) return "no group";
-        var named = string.Join(", ", groups.Order(StringComparer.Ordinal).Take(GroupsNamedMax).Select(static group => Text.Printable.Escape(group)));
-        return groups.Count <= GroupsNamedMax ? named : $"{named} and {groups.Count - GroupsNamedMax} more";
+        var named = string.Join(", ", groups.Order(StringComparer.Ordinal).Take(LoggedGroupNamesMax).Select(static group => Text.Printable.Escape(group)));
+        return groups.Count <= LoggedGroupNamesMax ? named : $"{named} and {groups.Count - LoggedGroupNamesMax} more";
     }
 
     IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
@@ -78,8 +78,8 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
     {
         lock (_gate)
         {
-            foreach (var line in take(_folding)) Log.ClientDisconnectedAgain(logger, line.What, line.Count, line.Seconds);
-            var lost = _folding.TakeDroppedCount();
+            foreach (var line in take(_rateLimiter)) Log.ClientDisconnectedAgain(logger, line.What, line.Count, line.Seconds);
+            var lost = _rateLimiter.TakeDroppedCount();
             if (lost > 0) Log.ClientDisconnectsSuppressed(logger, lost, LogRateLimiter.LinesPerSecondMax);
         }
     }

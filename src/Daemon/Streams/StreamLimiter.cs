@@ -14,7 +14,7 @@ internal sealed class StreamLimiter(int max, string usageDescription)
     private string? _closeReason;
 
     /// <summary>The number of streams that are currently open.</summary>
-    public int Count => Volatile.Read(ref _count);
+    public int OpenCount => Volatile.Read(ref _count);
 
     /// <summary>The number of streams that have ended since the daemon started, excluding those disconnected for slowness.</summary>
     public long ClosedCount => Volatile.Read(ref _closedCount);
@@ -24,30 +24,30 @@ internal sealed class StreamLimiter(int max, string usageDescription)
 
     /// <summary>Admits a stream and counts it as open until the result is disposed. It then counts as either closed or disconnected for slowness.</summary>
     /// <exception cref="RpcException">RESOURCE_EXHAUSTED if the limit is reached, or UNAVAILABLE if new streams are no longer accepted.</exception>
-    public OpenStream Enter()
+    public OpenStream AdmitStream()
     {
         var count = Interlocked.Increment(ref _count);
         var closeReason = Volatile.Read(ref _closeReason);
         if (count <= max && closeReason is null) return new OpenStream(this);
-        Leave();
-        if (closeReason is not null) throw ApiErrors.Leaving(closeReason);
+        ReleaseStreamSlot();
+        if (closeReason is not null) throw ApiErrors.NodeLeaving(closeReason);
         var limit = max.ToString(CultureInfo.InvariantCulture);
         throw RichError.Of(StatusCode.ResourceExhausted, "STREAMS_LIMIT", $"too many open streams: {usageDescription} {limit} streams, which is the limit. Close one of them and try again.", ("limit", limit)).ToException();
     }
 
     /// <summary>Rejects all new streams. The returned task completes when the last open stream has ended.</summary>
     /// <param name="reason">The error message for clients that try to open a stream afterwards.</param>
-    public Task CloseAsync(string reason)
+    public Task CloseAndDrainAsync(string reason)
     {
         Interlocked.Exchange(ref _closeReason, reason);   // Written before the count is read. Enter does the reverse, so at least one of them sees the other.
-        if (Count == 0) _drained.TrySetResult();
+        if (OpenCount == 0) _drained.TrySetResult();
         return _drained.Task;
     }
 
-    private void Leave()
+    private void ReleaseStreamSlot()
     {
         // Check the count again after seeing the closed flag, because another stream may have been admitted between the decrement and the close.
-        if (Interlocked.Decrement(ref _count) == 0 && Volatile.Read(ref _closeReason) is not null && Count == 0) _drained.TrySetResult();
+        if (Interlocked.Decrement(ref _count) == 0 && Volatile.Read(ref _closeReason) is not null && OpenCount == 0) _drained.TrySetResult();
     }
 
     /// <summary>The registration of one admitted stream.</summary>
@@ -64,7 +64,7 @@ internal sealed class StreamLimiter(int max, string usageDescription)
         {
             if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
             Interlocked.Increment(ref (_isDisconnectedAsSlow ? ref limiter._disconnectedAsSlowCount : ref limiter._closedCount));
-            limiter.Leave();
+            limiter.ReleaseStreamSlot();
         }
     }
 }

@@ -14,21 +14,21 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
 {
     private readonly TelemetryConfiguration _settings;
     private readonly MeterBridge _meter;
-    private readonly ViewSpans? _spans;
+    private readonly ViewChangeTracer? _spans;
     private readonly OtlpExport? _export;
-    private readonly PageServer? _page;
+    private readonly TelemetryHttpServer? _httpServer;
     private bool _isCollectorReachable = true;
 
-    private DaemonTelemetry(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, PageServer? page, ILogger logger)
+    private DaemonTelemetry(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, TelemetryHttpServer? page, ILogger logger)
     {
         _settings = identity.Configuration.Value.Telemetry;
         Source = source;
-        _page = page;
+        _httpServer = page;
         _meter = new MeterBridge(MetricTable.All, source);
         if (_settings.Otlp is not null)
         {
             _export = new OtlpExport(_settings, identity, succeeded => LogCollectorReachability(logger, succeeded));
-            if (_settings.Traces) _spans = new ViewSpans(clock, TimeProvider.System);
+            if (_settings.Traces) _spans = new ViewChangeTracer(clock, TimeProvider.System);
         }
     }
 
@@ -36,7 +36,7 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     public TelemetrySource Source { get; }
 
     /// <summary>The URL of the HTTP endpoint, or null if it is disabled.</summary>
-    public Uri? Page => _page?.Address;
+    public Uri? HttpEndpointUrl => _httpServer?.Address;
 
     /// <summary>Starts the telemetry components that are configured.</summary>
     /// <param name="identity">The identity and configuration of this daemon.</param>
@@ -44,24 +44,24 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     /// <param name="clock">The ring thread's clock.</param>
     /// <param name="page">The listen address of the HTTP endpoint, or null to disable it.</param>
     /// <param name="fallback">Handles the other paths of the HTTP endpoint, and returns false for a path that it does not serve.</param>
-    /// <exception cref="StartException">The daemon cannot listen on the HTTP address.</exception>
+    /// <exception cref="DaemonStartException">The daemon cannot listen on the HTTP address.</exception>
     public static async Task<DaemonTelemetry> StartAsync(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, IPEndPoint? page, ILoggerFactory loggers, Func<HttpContext, Task<bool>>? fallback = null)
     {
         var logger = loggers.CreateLogger("membershipd");
         if (page is null) return new DaemonTelemetry(identity, source, clock, null, logger);
         try
         {
-            var server = await PageServer.StartAsync(page, source, identity.Configuration, loggers, fallback);
+            var server = await TelemetryHttpServer.StartAsync(page, source, identity.Configuration, loggers, fallback);
             return new DaemonTelemetry(identity, source, clock, server, logger);
         }
         catch (Exception error) when (error is IOException or System.Net.Sockets.SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{page}: cannot listen on this address for the web page and metrics: {error.Message} Choose another address with --page HOST:PORT.");
+            throw new DaemonStartException(ExitCode.InputOutput, $"{page}: cannot listen on this address for the web page and metrics: {error.Message} Choose another address with --page HOST:PORT.");
         }
     }
 
     /// <summary>Queues a ring event for the view change spans. Called on the ring thread and never blocks.</summary>
-    public void Add(RingEvent ringEvent) => _spans?.Add(ringEvent);
+    public void EnqueueRingEvent(RingEvent ringEvent) => _spans?.EnqueueRingEvent(ringEvent);
 
     public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new HealthApi(Source, TimeProvider.System));
 
@@ -70,7 +70,7 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (_page is not null) await _page.DisposeAsync();
+        if (_httpServer is not null) await _httpServer.DisposeAsync();
         _export?.Dispose();
         _meter.Dispose();
     }

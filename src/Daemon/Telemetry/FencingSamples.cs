@@ -7,14 +7,14 @@ internal static class FencingSamples
 {
     /// <summary>Returns, for each node, whether its fence devices respond to the local node. Devices that have not been probed yet produce no sample.</summary>
     public static IEnumerable<Sample> DeviceReachability(TelemetrySnapshot s) =>
-        from machine in Machines(s)
+        from machine in GetMachinesIfPrimary(s)
         from capability in machine.Means
         where capability.Key == s.Identity.Self.Id && capability.Value.Reason.Length > 0
         select Sample.Create(capability.Value.Answers ? 1 : 0, MachineLabel(s, machine));
 
     /// <summary>Returns the number of times that each node was fenced.</summary>
     public static IEnumerable<Sample> FencingCounts(TelemetrySnapshot s) => s.Ring.Resources.State.IsPrimary
-        ? s.Configuration.Nodes.Where(static node => !node.IsNonVotingMember).Select(node => Sample.Create(Machines(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0, new Label("machine", node.Name)))
+        ? s.Configuration.Nodes.Where(static node => !node.IsNonVotingMember).Select(node => Sample.Create(GetMachinesIfPrimary(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0, new Label("machine", node.Name)))
         : [];
 
     /// <summary>Returns the local watchdog timeout, if a watchdog is configured for this node.</summary>
@@ -22,7 +22,7 @@ internal static class FencingSamples
         ? []
         : [Sample.Create(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
 
-    private static IReadOnlyList<MachineState> Machines(TelemetrySnapshot s) => s.Ring.Resources.State is { IsPrimary: true } state ? state.Machines : [];
+    private static IReadOnlyList<MachineState> GetMachinesIfPrimary(TelemetrySnapshot s) => s.Ring.Resources.State is { IsPrimary: true } state ? state.Machines : [];
 
     private static Label MachineLabel(TelemetrySnapshot s, MachineState machine) => new("machine", s.Configuration.NameOf(machine.Node));
 }

@@ -19,7 +19,7 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
     private readonly StreamLimiter _watches = new(WatchesMax, "health is watched by");
 
     /// <summary>The number of open health watches.</summary>
-    public int WatchCount => _watches.Count;
+    public int WatchCount => _watches.OpenCount;
 
     public override async Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context)
     {
@@ -31,8 +31,8 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
 
     public override async Task Watch(HealthCheckRequest request, IServerStreamWriter<HealthCheckResponse> responseStream, ServerCallContext context)
     {
-        using var open = _watches.Enter();
-        if (!IsKnown(request.Service))
+        using var open = _watches.AdmitStream();
+        if (!IsKnownCheckName(request.Service))
         {
             // The gRPC health protocol requires the call to stay open. No update follows, because the set of checks is fixed while the daemon runs.
             await responseStream.WriteAsync(new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.ServiceUnknown }, context.CancellationToken);
@@ -49,13 +49,13 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
         while (await timer.WaitForNextTickAsync(context.CancellationToken));
     }
 
-    private static readonly HashSet<string> Services = [.. MethodTable.Services().Select(static service => service.FullName)];
+    private static readonly HashSet<string> Services = [.. MethodAccessTable.GetDeclaredServices().Select(static service => service.FullName)];
 
-    private static bool IsKnown(string name) => name.Length == 0 || HealthChecks.Names.Contains(name) || Services.Contains(name);
+    private static bool IsKnownCheckName(string name) => name.Length == 0 || HealthChecks.Names.Contains(name) || Services.Contains(name);
 
     private async Task<HealthCheckResponse.Types.ServingStatus> EvaluateAsync(string name, CancellationToken cancellationToken)
     {
-        if (!IsKnown(name)) return HealthCheckResponse.Types.ServingStatus.ServiceUnknown;
+        if (!IsKnownCheckName(name)) return HealthCheckResponse.Types.ServingStatus.ServiceUnknown;
         return HealthChecks.Evaluate(await source.TakeSnapshotAsync(cancellationToken), Services.Contains(name) ? "" : name).IsHealthy
             ? HealthCheckResponse.Types.ServingStatus.Serving
             : HealthCheckResponse.Types.ServingStatus.NotServing;

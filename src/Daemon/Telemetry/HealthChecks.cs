@@ -10,30 +10,30 @@ namespace Membership.Daemon.Telemetry;
 /// <param name="Name">The name of the check, from <see cref="HealthNames"/>.</param>
 /// <param name="IsHealthy">True if the check passed and no action is needed.</param>
 /// <param name="Detail">A short explanation of the result.</param>
-internal sealed record HealthCheck(string Name, bool IsHealthy, string Detail);
+internal sealed record HealthCheckOutcome(string Name, bool IsHealthy, string Detail);
 
 /// <summary>Evaluates liveness, readiness and the named health checks, which are derived from the problem list. Has no side effects.</summary>
 internal static class HealthChecks
 {
     /// <summary>The maximum number of problem descriptions in the detail of one check.</summary>
-    private const int DetailsMax = 4;
+    private const int ProblemsPerDetailMax = 4;
 
     /// <summary>Checks liveness, which requires only that the ring thread responds. The state of the cluster is not considered.</summary>
-    public static HealthCheck CheckLiveness(TelemetrySnapshot? snapshot) => snapshot is { IsFresh: true }
-        ? new HealthCheck(HealthNames.Live, true, "the process and its ring thread are responding")
-        : new HealthCheck(HealthNames.Live, false, string.Create(CultureInfo.InvariantCulture,
-            $"the ring thread did not respond within {RingSnapshotSource<RingSample>.QueryTimeout.TotalSeconds} s: check for high load, swapping or an attached debugger"));
+    public static HealthCheckOutcome CheckLiveness(TelemetrySnapshot? snapshot) => snapshot is { IsFresh: true }
+        ? new HealthCheckOutcome(HealthNames.Live, true, "the process and its ring thread are responding")
+        : new HealthCheckOutcome(HealthNames.Live, false, string.Create(CultureInfo.InvariantCulture,
+            $"the ring thread did not respond within {RingSnapshotSource<RingTelemetrySnapshot>.QueryTimeout.TotalSeconds} s: check for high load, swapping or an attached debugger"));
 
     /// <summary>Checks readiness, which requires that the ring thread responds and a membership view is installed.</summary>
     /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
     /// <param name="requiresQuorum">True if this node's partition must also have quorum.</param>
-    public static HealthCheck CheckReadiness(TelemetrySnapshot? snapshot, bool requiresQuorum)
+    public static HealthCheckOutcome CheckReadiness(TelemetrySnapshot? snapshot, bool requiresQuorum)
     {
         if (CheckLiveness(snapshot) is { IsHealthy: false } notLive) return notLive with { Name = HealthNames.Ready };
-        if (!snapshot!.Ring.HasView) return new HealthCheck(HealthNames.Ready, false, "no membership view is installed yet");   // Liveness implies a snapshot.
+        if (!snapshot!.Ring.HasView) return new HealthCheckOutcome(HealthNames.Ready, false, "no membership view is installed yet");   // Liveness implies a snapshot.
         return requiresQuorum && !snapshot.Ring.Quorum.IsQuorate
-            ? new HealthCheck(HealthNames.Ready, false, $"not quorate: {snapshot.Ring.Quorum.Reason}")
-            : new HealthCheck(HealthNames.Ready, true, "a membership view is installed");
+            ? new HealthCheckOutcome(HealthNames.Ready, false, $"not quorate: {snapshot.Ring.Quorum.Reason}")
+            : new HealthCheckOutcome(HealthNames.Ready, true, "a membership view is installed");
     }
 
     /// <summary>The named checks. A check passes unless this node itself reports a problem of one of the listed kinds that no operator has hidden.</summary>
@@ -41,10 +41,10 @@ internal static class HealthChecks
     [
         (HealthNames.Quorum, "this partition has quorum", [ProblemKind.NoQuorum]),
         (HealthNames.Witness, "the witness is available to this node, or none is configured", [ProblemKind.Witness]),
-        (HealthNames.Links, "all nodes are reachable on all links", [ProblemKind.LinkDown, ProblemKind.NodeLost, ProblemKind.NodeFrozen, ProblemKind.NodeDeaf, ProblemKind.NodeUnheard, ProblemKind.NodeTwins, ProblemKind.WrongKey]),
+        (HealthNames.Links, "all nodes are reachable on all links", [ProblemKind.LinkDown, ProblemKind.NodeLost, ProblemKind.NodeFrozen, ProblemKind.NodeReceivesNothing, ProblemKind.NodePairDisconnected, ProblemKind.DuplicateNodeId, ProblemKind.WrongKey]),
         (HealthNames.Disk, "the state directory has enough free space", [ProblemKind.DiskFull, ProblemKind.DiskLow, ProblemKind.DiskFailing]),
-        (HealthNames.ClockStall, "the ring thread has had no scheduling delays", [ProblemKind.Stalls]),
-        (HealthNames.KeysExpiring, "no certificate expires soon", [ProblemKind.Certificate]),
+        (HealthNames.ClockStall, "the ring thread has had no scheduling delays", [ProblemKind.RingThreadStalls]),
+        (HealthNames.KeysExpiring, "no certificate expires soon", [ProblemKind.CertificateExpiring]),
         (HealthNames.ClientsSlow, "no client was disconnected for reading too slowly", [ProblemKind.ClientSlow]),
         (HealthNames.Services, "all services that should be running are running", [ProblemKind.ResourceDown, ProblemKind.ResourceUnknown, ProblemKind.AddressConflict]),
     ];
@@ -53,7 +53,7 @@ internal static class HealthChecks
     public static IReadOnlyList<string> Names { get; } = [HealthNames.Live, HealthNames.Ready, HealthNames.Ring, .. ProblemChecks.Select(static check => check.Name)];
 
     /// <summary>Evaluates the check with a name from <see cref="Names"/>. The empty name means readyz. A check that cannot be evaluated is unhealthy.</summary>
-    public static HealthCheck Evaluate(TelemetrySnapshot? snapshot, string name) => name switch
+    public static HealthCheckOutcome Evaluate(TelemetrySnapshot? snapshot, string name) => name switch
     {
         HealthNames.Live => CheckLiveness(snapshot),
         HealthNames.Ready or HealthNames.Whole => CheckReadiness(snapshot, requiresQuorum: false),
@@ -63,19 +63,19 @@ internal static class HealthChecks
     /// <summary>Evaluates all named health checks.</summary>
     /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>
     /// <param name="showsReasons">True if the details may quote program output. Otherwise they are filtered through <see cref="Redaction"/>.</param>
-    public static IReadOnlyList<HealthCheck> EvaluateAll(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
+    public static IReadOnlyList<HealthCheckOutcome> EvaluateAll(TelemetrySnapshot? snapshot, bool showsReasons = false) => snapshot is null
         ? [CheckLiveness(null) with { Name = HealthNames.Ring }]
         : [CheckRing(snapshot), .. ProblemChecks.Select(check => CheckProblems(snapshot, check.Name, check.Well, check.Kinds, showsReasons))];
 
-    private static HealthCheck CheckRing(TelemetrySnapshot snapshot) =>
+    private static HealthCheckOutcome CheckRing(TelemetrySnapshot snapshot) =>
         CheckLiveness(snapshot) is { IsHealthy: false } notLive ? notLive with { Name = HealthNames.Ring }
-        : new HealthCheck(HealthNames.Ring, snapshot.Ring.HasView, snapshot.Ring.HasView ? $"the ring is {snapshot.Ring.State.ToString().ToLowerInvariant()}" : "no membership view is installed yet");
+        : new HealthCheckOutcome(HealthNames.Ring, snapshot.Ring.HasView, snapshot.Ring.HasView ? $"the ring is {snapshot.Ring.State.ToString().ToLowerInvariant()}" : "no membership view is installed yet");
 
-    private static HealthCheck CheckProblems(TelemetrySnapshot snapshot, string name, string healthyText, ProblemKind[] kinds, bool showsReasons)
+    private static HealthCheckOutcome CheckProblems(TelemetrySnapshot snapshot, string name, string healthyText, ProblemKind[] kinds, bool showsReasons)
     {
         var self = snapshot.Identity.Self.Id.Value;
         var found = snapshot.Problems.Where(problem => problem.HiddenMs == 0 && problem.ToldBy.Contains(self) && kinds.Any(kind => kind.Matches(problem))).ToList();
-        var details = found.Take(DetailsMax).Select(problem => (showsReasons ? problem : Redaction.Redact(problem)).Text);
-        return new HealthCheck(name, found.Count == 0, found.Count == 0 ? healthyText : string.Join(' ', details));
+        var details = found.Take(ProblemsPerDetailMax).Select(problem => (showsReasons ? problem : Redaction.Redact(problem)).Text);
+        return new HealthCheckOutcome(name, found.Count == 0, found.Count == 0 ? healthyText : string.Join(' ', details));
     }
 }

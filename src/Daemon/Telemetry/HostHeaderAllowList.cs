@@ -13,7 +13,7 @@ internal sealed class HostHeaderAllowList(CurrentConfiguration current, string h
 {
     private static readonly TimeSpan LookupLifetime = TimeSpan.FromMinutes(1);
 
-    private readonly IReadOnlyList<string> _configured = current.Value.Api.PageHosts;
+    private readonly IReadOnlyList<string> _configuredHosts = current.Value.Api.PageHostNames;
     private readonly Lock _gate = new();
     private Task<string>? _lookup;
     private long _lookupStarted;
@@ -29,7 +29,7 @@ internal sealed class HostHeaderAllowList(CurrentConfiguration current, string h
     {
         var name = host.TrimEnd('.');
         if (IPAddress.TryParse(host.Trim('[', ']'), out _) || Matches("localhost") || Matches(hostName)) return true;
-        if (_configured.Any(Matches) || current.Value.Nodes.Any(node => Matches(node.Name))) return true;
+        if (_configuredHosts.Any(Matches) || current.Value.Nodes.Any(node => Matches(node.Name))) return true;
         // DNS is queried lazily and only for a name that could be this host's own, so daemon startup never depends on DNS.
         if (!name.StartsWith($"{hostName}.", StringComparison.OrdinalIgnoreCase)) return false;
         try

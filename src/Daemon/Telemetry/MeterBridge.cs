@@ -7,13 +7,13 @@ namespace Membership.Daemon.Telemetry;
 /// <summary>Publishes the metric table as instruments of one .NET meter. The instruments read the most recent snapshot, so the listener must make sure that snapshots are taken.</summary>
 internal sealed class MeterBridge : IDisposable
 {
-    private static readonly double[] BucketBoundaries = [.. DurationHistogram.UpperBounds.ToArray().Select(static edge => edge / 1e9)];
+    private static readonly double[] BucketBoundaries = [.. DurationHistogram.BucketUpperBoundsNs.ToArray().Select(static edge => edge / 1e9)];
 
     private readonly Meter _meter = new(DaemonVersion.Product, DaemonVersion.Text);
     private readonly TelemetrySource _source;
     private readonly List<HistogramRecorder> _histograms = [];
 
-    public MeterBridge(IEnumerable<Metric> metrics, TelemetrySource source)
+    public MeterBridge(IEnumerable<MetricDefinition> metrics, TelemetrySource source)
     {
         _source = source;
         foreach (var metric in metrics.Where(static metric => !metric.IsProvidedByRuntime)) Add(metric);
@@ -27,7 +27,7 @@ internal sealed class MeterBridge : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private void Add(Metric metric)
+    private void Add(MetricDefinition metric)
     {
         var unit = metric.Unit.Length == 0 ? null : metric.Unit;
         switch (metric.Kind)
@@ -51,18 +51,18 @@ internal sealed class MeterBridge : IDisposable
         }
     }
 
-    private IEnumerable<Measurement<T>> Observe<T>(Metric metric)
+    private IEnumerable<Measurement<T>> Observe<T>(MetricDefinition metric)
         where T : struct, INumber<T> =>
-        _source.Last is { } snapshot ? metric.Read(snapshot).Select(static sample => new Measurement<T>(T.CreateTruncating(sample.Value), Tags(sample))) : [];
+        _source.LastSnapshot is { } snapshot ? metric.Read(snapshot).Select(static sample => new Measurement<T>(T.CreateTruncating(sample.Value), ToTags(sample))) : [];
 
-    private static KeyValuePair<string, object?>[] Tags(Sample sample) =>
+    private static KeyValuePair<string, object?>[] ToTags(Sample sample) =>
         [.. sample.Labels.Select(static label => new KeyValuePair<string, object?>(label.Name, label.Value))];
 
     /// <summary>Copies new measurements from one of the ring thread's histograms into a standard .NET histogram.</summary>
     /// <remarks>The new durations in each bucket are recorded as their mean, which falls into the same bucket. Counts, buckets and sums therefore stay exact.</remarks>
-    private sealed class HistogramRecorder(Metric metric, Histogram<double> instrument)
+    private sealed class HistogramRecorder(MetricDefinition metric, Histogram<double> instrument)
     {
-        private readonly Dictionary<string, DurationCounts> _recorded = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, DurationHistogramSnapshot> _recorded = new(StringComparer.Ordinal);
 
         public void RecordNewMeasurements(TelemetrySnapshot snapshot)
         {
@@ -70,18 +70,18 @@ internal sealed class MeterBridge : IDisposable
             {
                 if (sample.Durations is not { } durations) continue;
                 var key = string.Join('\0', sample.Labels.Select(static label => label.Value));
-                RecordNewMeasurements(durations, _recorded.GetValueOrDefault(key, DurationCounts.None), Tags(sample));
+                RecordNewMeasurements(durations, _recorded.GetValueOrDefault(key, DurationHistogramSnapshot.Empty), ToTags(sample));
                 _recorded[key] = durations;
             }
         }
 
-        private void RecordNewMeasurements(DurationCounts durations, DurationCounts before, KeyValuePair<string, object?>[] tags)
+        private void RecordNewMeasurements(DurationHistogramSnapshot durations, DurationHistogramSnapshot before, KeyValuePair<string, object?>[] tags)
         {
-            for (var bucket = 0; bucket < durations.Counts.Count; bucket++)
+            for (var bucket = 0; bucket < durations.BucketCounts.Count; bucket++)
             {
-                var count = durations.Counts[bucket] - before.Counts[bucket];
+                var count = durations.BucketCounts[bucket] - before.BucketCounts[bucket];
                 if (count <= 0) continue;
-                var mean = (durations.Sums[bucket] - before.Sums[bucket]) / (double)count / 1e9;
+                var mean = (durations.BucketSumsNs[bucket] - before.BucketSumsNs[bucket]) / (double)count / 1e9;
                 for (; count > 0; count--) instrument.Record(mean, tags);
             }
         }

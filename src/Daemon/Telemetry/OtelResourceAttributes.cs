@@ -13,8 +13,8 @@ internal static class OtelResourceAttributes
     [
         new("service.name", ServiceName),
         new("service.version", DaemonVersion.Text),
-        new("service.instance.id", $"{identity.Configuration.Value.Cluster}/{identity.Self.Name}/{ProtoViews.FormatIncarnationId(identity.Incarnation.Short)}"),
-        new("membership.cluster.name", identity.Configuration.Value.Cluster),
+        new("service.instance.id", $"{identity.Configuration.Value.ClusterName}/{identity.Self.Name}/{ViewProtoMapper.FormatIncarnationId(identity.Incarnation.ShortId)}"),
+        new("membership.cluster.name", identity.Configuration.Value.ClusterName),
         new("membership.node.name", identity.Self.Name),
     ];
 }

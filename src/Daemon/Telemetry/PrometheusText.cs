@@ -11,7 +11,7 @@ internal static class PrometheusText
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
     /// <summary>Formats the metrics with their values from <paramref name="snapshot"/>. Metrics without samples are omitted.</summary>
-    public static string Write(IEnumerable<Metric> metrics, TelemetrySnapshot snapshot)
+    public static string Write(IEnumerable<MetricDefinition> metrics, TelemetrySnapshot snapshot)
     {
         var text = new StringBuilder(16 * 1024);
         foreach (var metric in metrics) Write(text, metric, metric.Read(snapshot));
@@ -19,7 +19,7 @@ internal static class PrometheusText
     }
 
     /// <summary>Returns a metric's Prometheus name. Dots become underscores, and the unit suffix and, for counters, <c>_total</c> are appended.</summary>
-    public static string GetPrometheusName(Metric metric)
+    public static string GetPrometheusName(MetricDefinition metric)
     {
         if (metric.PrometheusName is { } explicitName) return explicitName;
         var name = metric.Name.Replace('.', '_') + metric.Unit switch
@@ -35,7 +35,7 @@ internal static class PrometheusText
     public static string Escape(string value) =>
         value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
-    private static void Write(StringBuilder text, Metric metric, IEnumerable<Sample> samples)
+    private static void Write(StringBuilder text, MetricDefinition metric, IEnumerable<Sample> samples)
     {
         var name = GetPrometheusName(metric);
         var isFirst = true;
@@ -51,20 +51,20 @@ internal static class PrometheusText
         }
     }
 
-    private static void Write(StringBuilder text, string name, Label[] labels, DurationCounts durations)
+    private static void Write(StringBuilder text, string name, Label[] labels, DurationHistogramSnapshot durations)
     {
         long cumulativeCount = 0;
-        for (var bucket = 0; bucket < durations.Counts.Count; bucket++)
+        for (var bucket = 0; bucket < durations.BucketCounts.Count; bucket++)
         {
-            cumulativeCount += durations.Counts[bucket];
+            cumulativeCount += durations.BucketCounts[bucket];
             WriteLine(text, name + "_bucket", labels, FormatUpperBound(bucket), cumulativeCount);
         }
-        WriteLine(text, name + "_sum", labels, null, durations.Sum / 1e9);
+        WriteLine(text, name + "_sum", labels, null, durations.SumNanoseconds / 1e9);
         WriteLine(text, name + "_count", labels, null, cumulativeCount);
     }
 
     private static string FormatUpperBound(int bucket) =>
-        bucket < DurationHistogram.UpperBounds.Length ? (DurationHistogram.UpperBounds[bucket] / 1e9).ToString("0.#####", CultureInfo.InvariantCulture) : "+Inf";
+        bucket < DurationHistogram.BucketUpperBoundsNs.Length ? (DurationHistogram.BucketUpperBoundsNs[bucket] / 1e9).ToString("0.#####", CultureInfo.InvariantCulture) : "+Inf";
 
     private static void WriteLine(StringBuilder text, string name, Label[] labels, string? upperBound, double value)
     {

@@ -13,7 +13,7 @@ namespace Membership.Daemon.Telemetry;
 /// <param name="Ring">The most recent sample from the ring thread.</param>
 /// <param name="IsFresh">False if the ring thread did not respond in time. <paramref name="Ring"/> then holds the last known values.</param>
 /// <param name="Process">The process-level measurements.</param>
-internal sealed record TelemetrySnapshot(DaemonIdentity Identity, RingSample Ring, bool IsFresh, ProcessSample Process)
+internal sealed record TelemetrySnapshot(DaemonIdentity Identity, RingTelemetrySnapshot Ring, bool IsFresh, ProcessMetricsSnapshot Process)
 {
     /// <summary>The current problems, as detected by this node or reported by other nodes.</summary>
     public IReadOnlyList<V1.Problem> Problems { get; init; } = [];
@@ -23,7 +23,7 @@ internal sealed record TelemetrySnapshot(DaemonIdentity Identity, RingSample Rin
 }
 
 /// <summary>The telemetry values that the ring thread owns, copied on that thread in one step.</summary>
-internal sealed record RingSample(
+internal sealed record RingTelemetrySnapshot(
     ClusterConfiguration Configuration,
     Instant Now,
     TotemState State,
@@ -42,21 +42,21 @@ internal sealed record RingSample(
     ResourceMetricsSnapshot Resources)
 {
     /// <summary>Copies the current values. Call only on the ring thread.</summary>
-    public static RingSample Capture(RingQueryContext ring, NodeStateTracker states, ClusterConfiguration configuration, RingMetrics metrics, IReadOnlyList<string> exportedGroups) => new(
+    public static RingTelemetrySnapshot Capture(RingQueryContext ring, NodeStateTracker states, ClusterConfiguration configuration, RingMetrics metrics, IReadOnlyList<string> exportedGroups) => new(
         configuration,
         ring.Now,
-        ring.Node.State,
+        ring.Node.RingState,
         ring.Node.View is not null,
         [.. configuration.Nodes.Select(node => (node.Id, states[node.Id].Standing))],
-        ring.Node.Links.GetStatus(ring.Now),
+        ring.Node.Links.GetPeerStatuses(ring.Now),
         ring.Node.Quorum,
-        ring.Node.Counters.FramesResent,
-        ring.Node.Counters.FramesDuplicate,
-        ring.Node.Counters.TokenLosses,
-        ring.Node.QuorumMalformed,
+        ring.Node.RingCounters.FramesResent,
+        ring.Node.RingCounters.FramesDuplicate,
+        ring.Node.RingCounters.TokenLosses,
+        ring.Node.MalformedQuorumMessageCount,
         ring.Node.QueuedMessages,
         [.. ring.LinkCounters.Select(link => (link.Link, link.BytesReceived, link.BytesSent))],
-        [.. EnumNames.DropReasons.Select(r => (r.Name, ring.Node.Links.Dropped(r.Reason)))],
-        metrics.Read(ring.Now, exportedGroups),
-        metrics.Resources.Read(ring.Now));
+        [.. EnumNames.DropReasons.Select(r => (r.Name, ring.Node.Links.GetDropCount(r.Reason)))],
+        metrics.TakeSnapshot(ring.Now, exportedGroups),
+        metrics.Resources.TakeSnapshot(ring.Now));
 }

@@ -5,12 +5,12 @@ using Membership.Daemon.Views;
 namespace Membership.Daemon.Telemetry;
 
 /// <summary>Produces telemetry snapshots by querying the ring thread with a short timeout.</summary>
-internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSource<RingSample> ring, Func<ProcessSample> process, Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> getProblems)
+internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSource<RingTelemetrySnapshot> ring, Func<ProcessMetricsSnapshot> process, Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> getProblems)
 {
     private TelemetrySnapshot? _last;
 
     /// <summary>The most recent snapshot, regardless of its age, or null if none has been taken yet.</summary>
-    public TelemetrySnapshot? Last => Volatile.Read(ref _last);
+    public TelemetrySnapshot? LastSnapshot => Volatile.Read(ref _last);
 
     /// <summary>Takes a snapshot. Returns null if the ring thread has never responded, or stopped before its first response.</summary>
     public async Task<TelemetrySnapshot?> TakeSnapshotAsync(CancellationToken cancellationToken)
@@ -32,11 +32,11 @@ internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSourc
         }
         catch (RingStoppedException)
         {
-            return Last?.Problems ?? [];
+            return LastSnapshot?.Problems ?? [];
         }
     }
 
-    private async Task<(RingSample? Sample, bool IsFresh)> QueryRingAsync(CancellationToken cancellationToken)
+    private async Task<(RingTelemetrySnapshot? Sample, bool IsFresh)> QueryRingAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -44,7 +44,7 @@ internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSourc
         }
         catch (RingStoppedException)
         {
-            return (Last?.Ring, false);   // The daemon is shutting down. Serve the last known values until it exits.
+            return (LastSnapshot?.Ring, false);   // The daemon is shutting down. Serve the last known values until it exits.
         }
     }
 }

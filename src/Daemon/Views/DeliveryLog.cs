@@ -19,13 +19,13 @@ internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : 
         ref var record = ref Add<DeliveryRecord>(payload, out _);
         record.Time = time;
         record.Seq = delivery.Seq.Value;
-        record.Counter = delivery.Counter;
+        record.CounterOrViewRevision = delivery.Counter;
         record.SenderIncarnation = delivery.SenderIncarnation;
         record.RingSequence = delivery.Ring.Sequence;
         record.RingIncarnation = delivery.Ring.Incarnation;
         record.RingRepresentative = delivery.Ring.Representative.Value;
         record.Sender = delivery.Sender.Value;
-        record.Index = delivery.Index;
+        record.IndexInFrame = delivery.Index;
         record.IsView = false;
         record.Level = (byte)delivery.Level;
         record.Service = delivery.Service;
@@ -35,7 +35,7 @@ internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : 
     public void AppendView(ulong revision, long time)
     {
         ref var record = ref Add<DeliveryRecord>([], out _);
-        record = new DeliveryRecord { Prefix = record.Prefix, Time = time, Counter = revision, IsView = true };
+        record = new DeliveryRecord { Prefix = record.Prefix, Time = time, CounterOrViewRevision = revision, IsView = true };
     }
 
     /// <summary>Makes the appended records visible and wakes the waiting readers. Call it once per batch, on the ring thread.</summary>
@@ -47,17 +47,17 @@ internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : 
     }
 
     /// <summary>Marks the log as complete, so that readers stop after the last published record. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
-    public void End()
+    public void MarkComplete()
     {
         MarkEnded();
         _signal.Raise();
     }
 
     /// <summary>Returns a task that completes the next time that records are published.</summary>
-    internal Task Arm() => _signal.Arm();
+    internal Task WhenNextPublished() => _signal.WaitForNextRaise();
 
     /// <summary>Creates a reader for the records that are published from now on.</summary>
-    public DeliveryReader ReadFromNow()
+    public DeliveryReader CreateReaderFromNow()
     {
         while (true)
         {
@@ -69,10 +69,10 @@ internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : 
     }
 
     /// <summary>Creates a reader for the records after <paramref name="position"/>, or returns null if that position is unavailable. Also returns the oldest resumable position.</summary>
-    public DeliveryReader? ReadAfter(long position, out long oldest)
+    public DeliveryReader? TryCreateReaderAfter(long position, out long oldest)
     {
         oldest = GetOldestResumablePosition();
-        if (position == LastPosition && ReadFromNow() is { } now && now.Position == position) return now;
+        if (position == LastPosition && CreateReaderFromNow() is { } now && now.Position == position) return now;
         if (position < oldest || position > LastPosition) return null;
         if (FindOffset(position + 1) is not { } from) return null;
         return new DeliveryReader(this, from, position);

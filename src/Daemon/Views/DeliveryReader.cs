@@ -17,17 +17,17 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
     public long FirstUnreadOffset => Volatile.Read(ref _nextOffset);
 
     /// <summary>Reads the next event. The payload is valid until the next call.</summary>
-    public ReadResult ReadNext(out DeliveryRecord record, out ReadOnlySpan<byte> payload)
+    public LogReadResult ReadNext(out DeliveryRecord record, out ReadOnlySpan<byte> payload)
     {
         payload = default;
         while (true)
         {
             var found = log.Read(ref _nextOffset, log.PublishedOffset, out record, out var recordOffset);
-            if (found != ReadResult.Event) return found;
+            if (found != LogReadResult.Event) return found;
             if (record.Position <= Position) continue;   // A resumed reader starts at an index entry and skips ahead to its position.
-            if (!TryCopyPayload(recordOffset, record.Prefix, out payload)) return ReadResult.Overwritten;
+            if (!TryCopyPayload(recordOffset, record.Prefix, out payload)) return LogReadResult.Overwritten;
             Position = record.Position;
-            return ReadResult.Event;
+            return LogReadResult.Event;
         }
     }
 
@@ -36,7 +36,7 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
     {
         while (log.LastPosition <= Position)
         {
-            var armed = log.Arm();
+            var armed = log.WhenNextPublished();
             if (log.LastPosition > Position) return true;
             if (log.HasEnded) return false;
             await armed.WaitAsync(cancellationToken);
@@ -47,8 +47,8 @@ internal sealed class DeliveryReader(DeliveryLog log, long offset, long position
     private bool TryCopyPayload(long recordOffset, RecordPrefix record, out ReadOnlySpan<byte> payload)
     {
         if (!log.TryGetPayload(recordOffset, record, out payload)) return false;
-        if (record.Size > CircularRecordLog.ReusedBytesMax) return true;
-        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(CircularRecordLog.ReusedBytesMax);
+        if (record.Size > CircularRecordLog.ReusablePayloadBytesMax) return true;
+        if (record.Size > _payload.Length) _payload = GC.AllocateUninitializedArray<byte>(CircularRecordLog.ReusablePayloadBytesMax);
         payload.CopyTo(_payload);   // Copy first, because the writer may overwrite the log at any moment.
         payload = _payload.AsSpan(0, payload.Length);
         return log.IsIntact(recordOffset, record);

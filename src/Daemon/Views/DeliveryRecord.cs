@@ -19,7 +19,7 @@ internal struct DeliveryRecord
     public ulong Seq;
 
     /// <summary>For a message, its number in the sender's message counter. For a view, its revision.</summary>
-    public ulong Counter;
+    public ulong CounterOrViewRevision;
 
     /// <summary>The incarnation id of the sending daemon.</summary>
     public ulong SenderIncarnation;
@@ -37,9 +37,9 @@ internal struct DeliveryRecord
     public ushort Sender;
 
     /// <summary>The index of the message within its frame.</summary>
-    public int Index;
+    public int IndexInFrame;
 
-    /// <summary>True if the record is a view instead of a message. <see cref="Counter"/> then holds the view's revision.</summary>
+    /// <summary>True if the record is a view instead of a message. <see cref="CounterOrViewRevision"/> then holds the view's revision.</summary>
     public bool IsView;
 
     /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>
@@ -49,7 +49,7 @@ internal struct DeliveryRecord
     public byte Service;
 
     /// <summary>The payload size in bytes.</summary>
-    public readonly int Size => Prefix.Size;
+    public readonly int PayloadBytes => Prefix.Size;
 
     /// <summary>The record's position in this daemon's event stream, starting at 1.</summary>
     public readonly long Position => Prefix.Position;

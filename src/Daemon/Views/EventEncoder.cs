@@ -39,13 +39,13 @@ internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
         var message = BeginMessage(Proto.RingEvent.MessageFieldNumber, minLength);
         if (includeRingId) WriteBytes(Proto.RingMessage.RingIdFieldNumber, _ringText);
         WriteVarint(Proto.RingMessage.SeqFieldNumber, record.Seq);
-        WriteVarint(Proto.RingMessage.IndexFieldNumber, (uint)record.Index);
+        WriteVarint(Proto.RingMessage.IndexFieldNumber, (uint)record.IndexInFrame);
         WriteVarint(Proto.RingMessage.SenderFieldNumber, record.Sender);
         if (includeIncarnation) WriteIncarnationId(Proto.RingMessage.BootFieldNumber, record.SenderIncarnation);
-        WriteVarint(Proto.RingMessage.CounterFieldNumber, record.Counter);
+        WriteVarint(Proto.RingMessage.CounterFieldNumber, record.CounterOrViewRevision);
         WriteVarint(Proto.RingMessage.LevelFieldNumber, (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
         if (!headersOnly && payload.Length > 0) WriteBytes(Proto.RingMessage.PayloadFieldNumber, payload);
-        WriteVarint(Proto.RingMessage.SizeFieldNumber, (uint)record.Size);
+        WriteVarint(Proto.RingMessage.SizeFieldNumber, (uint)record.PayloadBytes);
         if (headersOnly) WriteBytes(Proto.RingMessage.Sha256FieldNumber, hash[..HashBytes]);
         WriteVarint(Proto.RingMessage.ServiceFieldNumber, record.Service);
         EndMessage(message);
@@ -70,7 +70,7 @@ internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
         EndMessage(ringEvent);
     }
 
-    private OpenMessage BeginEvent(long position, long time, int minLength)
+    private OpenMessageOffsets BeginEvent(long position, long time, int minLength)
     {
         EnsureCapacity(minLength + HeaderBytesMax);
         CountEvent();

@@ -26,7 +26,7 @@ internal sealed class MembershipApi(
     ReceiptTable receipts,
     Func<CancellationToken, Task<StatusInputs>> getStatusInputs,
     StatusResponseBuilder statusBuilder,
-    ProtoViews protoViews,
+    ViewProtoMapper protoViews,
     int messageBytesMax,
     ulong incarnationId,
     SlowClientLog slowClients,
@@ -38,18 +38,18 @@ internal sealed class MembershipApi(
     /// <summary>The maximum combined number of concurrent Subscribe and WatchViews streams.</summary>
     public const int WatchStreamsMax = 1024;
 
-    private readonly string _incarnationId = ProtoViews.FormatIncarnationId(incarnationId);
+    private readonly string _incarnationId = ViewProtoMapper.FormatIncarnationId(incarnationId);
     private readonly StreamLimiter _multicasts = new(MulticastStreamsMax, "messages are sent by");
     private readonly StreamLimiter _watches = new(WatchStreamsMax, "views and messages are watched by");
 
     /// <summary>Rejects new Multicast calls and completes when all open ones have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
-    public Task DrainMulticastsAsync() => _multicasts.CloseAsync(ApiErrors.LeavingMessage);
+    public Task DrainMulticastsAsync() => _multicasts.CloseAndDrainAsync(ApiErrors.LeavingMessage);
 
     /// <summary>Statistics about this service's streams, for telemetry.</summary>
-    public ClientStreamStats Clients => new(_multicasts.Count + _watches.Count, 0, _multicasts.ClosedCount + _watches.ClosedCount, _multicasts.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, slowClients.SinceLastDisconnect);
+    public ClientStreamStats StreamStats => new(_multicasts.OpenCount + _watches.OpenCount, 0, _multicasts.ClosedCount + _watches.ClosedCount, _multicasts.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, slowClients.TimeSinceLastDisconnect);
 
     /// <summary>The number of open Multicast calls.</summary>
-    public int MulticastCount => _multicasts.Count;
+    public int MulticastCount => _multicasts.OpenCount;
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
@@ -66,8 +66,8 @@ internal sealed class MembershipApi(
         var (ring, isFresh, problems, nextFailure) = await getStatusInputs(cancellationToken);
         var response = statusBuilder.Build(ring, isFresh, quorumHistory.Current, problems, host.Clock.Now, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
         response.NextFailure = nextFailure;
-        response.Counters["watch_streams"] = _watches.Count;
-        response.Counters["multicast_streams"] = _multicasts.Count;
+        response.Counters["watch_streams"] = _watches.OpenCount;
+        response.Counters["multicast_streams"] = _multicasts.OpenCount;
         response.Counters["log_position"] = log.LastPosition;
         response.Counters["view_revision"] = (long)views.LastRevision;
         return response;
@@ -75,7 +75,7 @@ internal sealed class MembershipApi(
 
     public override async Task WatchViews(Proto.WatchViewsRequest request, IServerStreamWriter<Proto.WatchViewsResponse> responseStream, ServerCallContext context)
     {
-        using var open = _watches.Enter();
+        using var open = _watches.AdmitStream();
         var after = RevisionWatch.GetStartRevision(request.AfterRevision, request.Boot, _incarnationId, views, "views");
         await foreach (var view in RevisionWatch.WatchAsync(after, views, "views", context.CancellationToken))
             await responseStream.WriteAsync(new Proto.WatchViewsResponse { View = view is null ? null : protoViews.ToProto(view), Boot = _incarnationId }, context.CancellationToken);
@@ -84,19 +84,19 @@ internal sealed class MembershipApi(
     /// <summary>Handles the Subscribe RPC with pre-serialized responses (see <see cref="EventEncoder"/>).</summary>
     public async Task Subscribe(Proto.SubscribeRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
-        using var open = _watches.Enter();
+        using var open = _watches.AdmitStream();
         var cancellationToken = context.CancellationToken;
         var encoder = new EventEncoder(request.HeadersOnly);
         var isAfterRestart = request.AfterPosition != 0 && request.Boot.Length > 0 && request.Boot != _incarnationId;
-        var reader = isAfterRestart ? log.ReadFromNow() : CreateReader(request.AfterPosition, encoder);
-        using var backpressureRegistration = log.Backpressure.Add(reader);
+        var reader = isAfterRestart ? log.CreateReaderFromNow() : CreateReader(request.AfterPosition, encoder);
+        using var backpressureRegistration = log.Backpressure.TrackReader(reader);
         var response = new EncodedResponse();
         encoder.WriteIncarnationId(incarnationId);
         for (var isFirst = true; ; isFirst = false)
         {
             var isTooSlow = !isAfterRestart && FillResponse(encoder, reader, request.ViewsOnly);
-            if (isTooSlow) slowClients.RecordDisconnect(open, Caller.From(context).Identity, "its subscription to the ring's messages", SlowClientLog.OverrunReason, "The client can skip the lost events and continue from the resume position that it was sent");
-            if (isAfterRestart || isTooSlow) encoder.AddDisconnect(reader.Position, host.Clock.ToMonotonicNanoseconds(host.Clock.Now), isAfterRestart ? CreateRestartCut() : CreateOverrunCut(log.GetOldestResumablePosition()));
+            if (isTooSlow) slowClients.RecordDisconnect(open, ApiCaller.From(context).Identity, "its subscription to the ring's messages", SlowClientLog.OverrunReason, "The client can skip the lost events and continue from the resume position that it was sent");
+            if (isAfterRestart || isTooSlow) encoder.AddDisconnect(reader.Position, host.Clock.ToMonotonicNanoseconds(host.Clock.Now), isAfterRestart ? CreateRestartDisconnectEvent() : CreateOverrunDisconnectEvent(log.GetOldestResumablePosition()));
             if (isFirst || !encoder.IsEmpty)
             {
                 response.Bytes = encoder.Response;
@@ -104,14 +104,14 @@ internal sealed class MembershipApi(
                 encoder.Clear();
             }
             if (isAfterRestart || isTooSlow) return;
-            if (!await reader.WaitAsync(cancellationToken)) throw ApiErrors.Stopped("the daemon has left the cluster and is shutting down");
+            if (!await reader.WaitAsync(cancellationToken)) throw ApiErrors.DaemonStopped("the daemon has left the cluster and is shutting down");
         }
     }
 
     /// <summary>Handles the Multicast RPC with pre-serialized responses.</summary>
     public async Task Multicast(IAsyncStreamReader<Proto.MulticastRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
-        using var open = _multicasts.Enter();
+        using var open = _multicasts.AdmitStream();
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, leaving);
         var window = new ReceiptWindow(receipts, new BatchSignal());
         var submitting = SubmitAllAsync(requestStream, window, abandoned.Token);
@@ -119,7 +119,7 @@ internal sealed class MembershipApi(
         var encoder = new ReceiptEncoder();
         try
         {
-            while (await window.WaitAsync(context.CancellationToken))
+            while (await window.WaitForResultAsync(context.CancellationToken))
             {
                 encoder.Add(window);
                 response.Bytes = encoder.Response;
@@ -137,10 +137,10 @@ internal sealed class MembershipApi(
         await submitting;
     }
 
-    private static Proto.Cut CreateRestartCut() =>
+    private static Proto.Cut CreateRestartDisconnectEvent() =>
         new() { Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. Start again from the current view." };
 
-    private static Proto.Cut CreateOverrunCut(long resume) =>
+    private static Proto.Cut CreateOverrunDisconnectEvent(long resume) =>
         new() { Resume = (ulong)resume, Reason = $"{SlowClientLog.OverrunReason} Events after position {resume} are still available." };
 
     private async Task SubmitAllAsync(IAsyncStreamReader<Proto.MulticastRequest> requests, ReceiptWindow window, CancellationToken cancellationToken)
@@ -154,7 +154,7 @@ internal sealed class MembershipApi(
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
-            throw ApiErrors.Leaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
+            throw ApiErrors.NodeLeaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
         }
         finally
         {
@@ -172,7 +172,7 @@ internal sealed class MembershipApi(
             {
                 if (window.IsFull) host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
                 var tag = await window.ReserveAsync(cancellationToken);
-                if (payload.Length > messageBytesMax) window.Reject(tag, receipts.TooLargeText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
+                if (payload.Length > messageBytesMax) window.MarkRejected(tag, receipts.TooLargeText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
                 else
                 {
                     await window.WaitForByteBudgetAsync(host, tag, payload.Length, cancellationToken);
@@ -194,11 +194,11 @@ internal sealed class MembershipApi(
         }
         catch (RingStoppedException stopped)
         {
-            window.Reject(tag, stopped.Message, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
+            window.MarkRejected(tag, stopped.Message, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
         }
         catch (OperationCanceledException)
         {
-            window.Reject(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
+            window.MarkRejected(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
             throw;
         }
     }
@@ -207,7 +207,7 @@ internal sealed class MembershipApi(
     {
         if (after == 0)
         {
-            var reader = log.ReadFromNow();
+            var reader = log.CreateReaderFromNow();
             if (views.FindAtPosition(reader.Position) is { } current) encoder.AddView(reader.Position, current.Time, protoViews.ToProto(current));
             return reader;
         }
@@ -218,7 +218,7 @@ internal sealed class MembershipApi(
                 $"position {after} is ahead of the last position, {log.LastPosition}. Positions reset when the daemon restarts. Subscribe again with after_position 0.",
                 ("last_position", log.LastPosition.ToString(CultureInfo.InvariantCulture)));
         }
-        return log.ReadAfter((long)after, out var oldest) ?? throw ApiErrors.OutOfRange(
+        return log.TryCreateReaderAfter((long)after, out var oldest) ?? throw ApiErrors.OutOfRange(
             "POSITION_GONE",
             $"events after position {after} are no longer available. The oldest resumable position is {oldest}. Subscribe again with after_position {oldest}, or with 0 to start from the current view.",
             ("oldest_position", oldest.ToString(CultureInfo.InvariantCulture)));
@@ -230,11 +230,11 @@ internal sealed class MembershipApi(
         while (!encoder.IsFull)
         {
             var found = reader.ReadNext(out var record, out var payload);
-            if (found == ReadResult.NoData) return false;
-            if (found == ReadResult.Overwritten) return true;
+            if (found == LogReadResult.NoData) return false;
+            if (found == LogReadResult.Overwritten) return true;
             if (record.IsView)
             {
-                if (views.Find(record.Counter) is not { } view) return true;
+                if (views.Find(record.CounterOrViewRevision) is not { } view) return true;
                 encoder.AddView(record.Position, record.Time, protoViews.ToProto(view));
             }
             else if (!viewsOnly) encoder.AddDelivery(record, payload);

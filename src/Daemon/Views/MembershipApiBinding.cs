@@ -9,9 +9,9 @@ internal static class MembershipApiBinding
 {
     /// <summary>Registers the service methods. gRPC finds this method by name through <see cref="BindServiceMethodAttribute"/>.</summary>
     public static void BindService(ServiceBinderBase binder, MembershipApi? service) =>
-        Proto.MembershipService.BindService(new StreamReplacer(binder, service), service);
+        Proto.MembershipService.BindService(new EncodedStreamBinder(binder, service), service);
 
-    private sealed class StreamReplacer(ServiceBinderBase inner, MembershipApi? service) : ForwardingBinder(inner)
+    private sealed class EncodedStreamBinder(ServiceBinderBase inner, MembershipApi? service) : ForwardingBinder(inner)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
         {

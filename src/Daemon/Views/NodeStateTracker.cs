@@ -23,13 +23,13 @@ internal sealed class NodeStateTracker(NodeId self)
     }
 
     /// <summary>Updates a peer's state after the link layer has reported a change.</summary>
-    public void OnPeerChanged(NodeId node, PeerState state, PeerReason reason, Instant now)
+    public void OnPeerChanged(NodeId node, PeerState state, PeerChangeReason reason, Instant now)
     {
-        if (reason == PeerReason.Returned) _duplicateIdSeenAt[node] = now;
+        if (reason == PeerChangeReason.Returned) _duplicateIdSeenAt[node] = now;
         _absenceReasons[node] = reason switch
         {
-            PeerReason.Left => "left",
-            PeerReason.ProcessGone => "ended",
+            PeerChangeReason.Left => "left",
+            PeerChangeReason.ProcessGone => "ended",
             _ => "",
         };
         _peers[node] = state;

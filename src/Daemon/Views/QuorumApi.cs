@@ -11,7 +11,7 @@ namespace Membership.Daemon.Views;
 
 /// <summary>Implements QuorumService (proto/membership/v1/quorum.proto), which returns the current quorum state and streams its changes.</summary>
 /// <remarks>The server ends all streams with UNAVAILABLE when the daemon stops.</remarks>
-internal sealed class QuorumApi(RingHost host, QuorumHistory quorumHistory, ProtoQuorum protoQuorum, ulong incarnationId) : Proto.QuorumService.QuorumServiceBase, IDaemonModule
+internal sealed class QuorumApi(RingHost host, QuorumHistory quorumHistory, QuorumProtoMapper protoQuorum, ulong incarnationId) : Proto.QuorumService.QuorumServiceBase, IDaemonModule
 {
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
@@ -19,17 +19,17 @@ internal sealed class QuorumApi(RingHost host, QuorumHistory quorumHistory, Prot
     public const int WatchesMax = 1024;
 
     private readonly StreamLimiter _watches = new(WatchesMax, "quorum is watched by");
-    private readonly string _incarnationId = ProtoViews.FormatIncarnationId(incarnationId);
+    private readonly string _incarnationId = ViewProtoMapper.FormatIncarnationId(incarnationId);
 
     /// <summary>The number of open quorum watches.</summary>
-    public int WatchCount => _watches.Count;
+    public int WatchCount => _watches.OpenCount;
 
     public override async Task<Proto.GetQuorumResponse> GetQuorum(Proto.GetQuorumRequest request, ServerCallContext context) =>
         new() { Quorum = protoQuorum.ToProto(await GetCurrentAsync(context.CancellationToken)) };
 
     public override async Task WatchQuorum(Proto.WatchQuorumRequest request, IServerStreamWriter<Proto.WatchQuorumResponse> responseStream, ServerCallContext context)
     {
-        using var open = _watches.Enter();
+        using var open = _watches.AdmitStream();
         var after = RevisionWatch.GetStartRevision(request.AfterRevision, request.Boot, _incarnationId, quorumHistory, "quorum states");
         await foreach (var entry in RevisionWatch.WatchAsync(after, quorumHistory, "quorum states", context.CancellationToken))
             await responseStream.WriteAsync(new Proto.WatchQuorumResponse { Quorum = entry is null ? null : protoQuorum.ToProto(entry), Boot = _incarnationId }, context.CancellationToken);
@@ -74,7 +74,7 @@ internal static class RevisionWatch
         if (after >= history.LastRevision) yield return null;
         for (var revision = after + 1; ; revision++)
         {
-            await history.WaitAsync(revision - 1, cancellationToken);
+            await history.WaitForNewerRevisionAsync(revision - 1, cancellationToken);
             yield return history.Find(revision) ?? throw RevisionGoneError(revision - 1, history, entriesName);
         }
     }

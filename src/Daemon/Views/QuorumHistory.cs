@@ -23,7 +23,7 @@ internal sealed class QuorumHistory(ViewHistory views) : RevisionHistory<QuorumH
     /// <param name="clockOrigin">The CLOCK_MONOTONIC time at which the ring clock was zero. See <see cref="QuorumHistoryEntry.ClockOrigin"/>.</param>
     public void Add(QuorumState state, long time, long clockOrigin)
     {
-        var view = views.LastRegular;
+        var view = views.LastRegularView;
         Append(new QuorumHistoryEntry(state, view is not null && view.View.Id == state.View?.Id ? view : null, NextRevision, time) { ClockOrigin = clockOrigin });
     }
 }

@@ -12,16 +12,16 @@ internal static partial class ReplicatedText
 {
     /// <summary>Replaces the ids in "node 3" and "nodes 1, 2 and 3" with names.</summary>
     /// <param name="nameOf">Returns a node's name, or null to keep the id.</param>
-    public static string WithNames(string sentence, Func<NodeId, string?> nameOf)
+    public static string ReplaceNodeIdsWithNames(string sentence, Func<NodeId, string?> nameOf)
     {
-        return Nodes().Replace(sentence, nodes => nodes.Groups["word"].Value + Number().Replace(nodes.Groups["ids"].Value, Name));
+        return NodeListRegex().Replace(sentence, nodes => nodes.Groups["word"].Value + NumberRegex().Replace(nodes.Groups["ids"].Value, Name));
 
         string Name(Match number) => ushort.TryParse(number.Value, out var id) && nameOf(new NodeId(id)) is { } name ? name : number.Value;
     }
 
     [GeneratedRegex(@"(?<word>\bnodes? )(?<ids>\d+(?:, \d+)*(?: and \d+)?)\b")]
-    private static partial Regex Nodes();
+    private static partial Regex NodeListRegex();
 
     [GeneratedRegex(@"\d+")]
-    private static partial Regex Number();
+    private static partial Regex NumberRegex();
 }

@@ -14,12 +14,12 @@ namespace Membership.Daemon.Views;
 internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfiguration configuration, TimeProvider time)
 {
     /// <summary>The maximum number of events queued for logging. Further events are dropped and counted.</summary>
-    public const int QueueMax = 4096;
+    public const int QueuedEventsMax = 4096;
 
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
-    private readonly LogRateLimiter _folding = new(time);
-    private readonly Channel<(RingEvent Event, NodeTable Nodes)> _events = Channel.CreateBounded<(RingEvent Event, NodeTable Nodes)>(new BoundedChannelOptions(QueueMax)
+    private readonly LogRateLimiter _rateLimiter = new(time);
+    private readonly Channel<(RingEvent Event, NodeTable Nodes)> _events = Channel.CreateBounded<(RingEvent Event, NodeTable Nodes)>(new BoundedChannelOptions(QueuedEventsMax)
     {
         SingleReader = true,
         AllowSynchronousContinuations = false,
@@ -30,9 +30,9 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     private bool? _isQuorate;
 
     /// <summary>Queues an event together with the node table to which its positions refer. Called on the ring thread and never blocks.</summary>
-    public void Add(RingEvent ringEvent)
+    public void Enqueue(RingEvent ringEvent)
     {
-        if (!_events.Writer.TryWrite((ringEvent, configuration.Value.Table))) Interlocked.Increment(ref _droppedEvents);
+        if (!_events.Writer.TryWrite((ringEvent, configuration.Value.NodeTable))) Interlocked.Increment(ref _droppedEvents);
     }
 
     /// <summary>Signals that no more events will be added. <see cref="RunAsync"/> completes after logging the queued ones.</summary>
@@ -55,16 +55,16 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
             }
             if (!tick.IsCompleted) continue;
             WritePersistentOneWayLinks();
-            WriteCollapsedLines(_folding.TakeDueSummaries());
+            WriteCollapsedLines(_rateLimiter.TakeDueSummaries());
             tick = timer.WaitForNextTickAsync().AsTask();
         }
-        WriteCollapsedLines(_folding.TakeAllSummaries());
+        WriteCollapsedLines(_rateLimiter.TakeAllSummaries());
     }
 
     private void WriteCollapsedLines(IEnumerable<LogRateLimiter.RepeatSummary> lines)
     {
-        foreach (var line in lines) Log.Repeated(logger, self, line.What, line.Count, line.Seconds);
-        var lost = _folding.TakeDroppedCount() + Interlocked.Exchange(ref _droppedEvents, 0);
+        foreach (var line in lines) Log.LineRepeated(logger, self, line.What, line.Count, line.Seconds);
+        var lost = _rateLimiter.TakeDroppedCount() + Interlocked.Exchange(ref _droppedEvents, 0);
         if (lost > 0) Log.LinesSuppressed(logger, self, lost, LogRateLimiter.LinesPerSecondMax);
     }
 
@@ -72,7 +72,7 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     {
         switch (ringEvent)
         {
-            case RingEvent.View view: Log.View(logger, self, Describe.Format(view.Value)); break;
+            case RingEvent.View view: Log.ViewInstalled(logger, self, NodeEventFormatter.Format(view.Value)); break;
             case RingEvent.Quorum quorum: Write(quorum.State); break;
             case RingEvent.FromNode node: Write(node.Fact, nodes); break;
             case RingEvent.FromHost host: Write(host.Fact); break;
@@ -115,25 +115,25 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     private void WriteNow(NodeLogEvent fact, NodeTable nodes)
     {
         var write = SelectLogMethod(fact);
-        var description = Printable.Escape(Describe.Format(fact, nodes), 500);
-        if (write == (Action<ILogger, string, string>)Log.RingStep || _folding.ShouldLog(description)) write(logger, self, description);
+        var description = Printable.Escape(NodeEventFormatter.Format(fact, nodes), 500);
+        if (write == (Action<ILogger, string, string>)Log.RingStep || _rateLimiter.ShouldLog(description)) write(logger, self, description);
     }
 
     private static Action<ILogger, string, string> SelectLogMethod(NodeLogEvent fact) => fact switch
     {
         NodeLogEvent.Ring { Event: TotemLogEvent.Gathering { Reason: GatherReason.TokenLost } } => Log.TokenLost,
-        NodeLogEvent.Ring { Event: TotemLogEvent.Gathering } => Log.Gathering,
-        NodeLogEvent.Ring { Event: TotemLogEvent.Malformed } => Log.Malformed,
-        NodeLogEvent.Ring { Event: TotemLogEvent.HeldOut } => Log.FlappingNodeExcluded,
-        NodeLogEvent.Ring { Event: TotemLogEvent.Stalled } => Log.Stalled,
+        NodeLogEvent.Ring { Event: TotemLogEvent.Gathering } => Log.FormingNewRing,
+        NodeLogEvent.Ring { Event: TotemLogEvent.MalformedPacketDropped } => Log.MalformedPacketDropped,
+        NodeLogEvent.Ring { Event: TotemLogEvent.FlappingNodeExcluded } => Log.FlappingNodeExcluded,
+        NodeLogEvent.Ring { Event: TotemLogEvent.LocalNodeStalled } => Log.ProcessStalled,
         NodeLogEvent.Ring { Event: TotemLogEvent.FailedToReceive } => Log.FailedToReceive,
-        NodeLogEvent.Peer { Reason: PeerReason.Returned } => Log.DuplicateNode,
-        NodeLogEvent.Peer { State: PeerState.Reachable } or NodeLogEvent.Peer { Reason: PeerReason.Left or PeerReason.Restarted } => Log.PeerUp,
-        NodeLogEvent.Peer { State: PeerState.OneWay, Reason: PeerReason.Handshake } => Log.RingStep,
+        NodeLogEvent.Peer { Reason: PeerChangeReason.Returned } => Log.DuplicateNode,
+        NodeLogEvent.Peer { State: PeerState.Reachable } or NodeLogEvent.Peer { Reason: PeerChangeReason.Left or PeerChangeReason.Restarted } => Log.PeerUp,
+        NodeLogEvent.Peer { State: PeerState.OneWay, Reason: PeerChangeReason.Handshake } => Log.RingStep,
         NodeLogEvent.Peer => Log.PeerDown,
         NodeLogEvent.Link { State: LinkState.Up } => Log.LinkUp,
         NodeLogEvent.Link => Log.LinkDown,
-        NodeLogEvent.Incompatible => Log.Incompatible,
+        NodeLogEvent.Incompatible => Log.IncompatiblePeer,
         _ => Log.RingStep,
     };
 
@@ -144,20 +144,20 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
             case RingHostEvent.LinkNotBound f: Log.LinkNotBound(logger, self, f.Link.ToString(), f.Address, f.ErrorText, f.Errno); break;
             case RingHostEvent.LinkBound f: Log.LinkBound(logger, self, f.Link.ToString(), f.Address); break;
             case RingHostEvent.SmallSocketBuffer f: Log.SmallSocketBuffer(logger, self, f.Link.ToString(), f.GrantedBytes, f.RequestedBytes); break;
-            case RingHostEvent.SegmentationDisabled f: Log.NoSegmentation(logger, self, f.Link.ToString(), f.Errno); break;
-            case RingHostEvent.TripwireListenFailed f: Log.NoTripwires(logger, self, f.Link.ToString(), f.Address, f.Errno); break;
-            case RingHostEvent.Priority { Errno: 0 } f: Log.RingPriority(logger, self, f.Nice); break;
-            case RingHostEvent.Priority f: Log.NoRingPriority(logger, self, f.Nice, f.Errno); break;
+            case RingHostEvent.SegmentationDisabled f: Log.UdpSegmentationUnavailable(logger, self, f.Link.ToString(), f.Errno); break;
+            case RingHostEvent.TripwireListenFailed f: Log.TripwiresUnavailable(logger, self, f.Link.ToString(), f.Address, f.Errno); break;
+            case RingHostEvent.Priority { Errno: 0 } f: Log.RingThreadPrioritySet(logger, self, f.Nice); break;
+            case RingHostEvent.Priority f: Log.RingThreadPriorityNotSet(logger, self, f.Nice, f.Errno); break;
             case RingHostEvent.FaultsInjected f: Log.FaultsInjected(logger, self, f.Rules.Count == 0 ? "none" : string.Join("; ", f.Rules.Select(FormatRule))); break;
             case RingHostEvent.SlowInput f: Write(f); break;
-            case RingHostEvent.Frozen f: Log.Frozen(logger, self, (long)f.Duration.TotalMilliseconds); break;
+            case RingHostEvent.Frozen f: Log.FrozenByFaultInjection(logger, self, (long)f.Duration.TotalMilliseconds); break;
         }
     }
 
     private void Write(RingHostEvent.SlowInput slow)
     {
-        if (!_folding.ShouldLog($"{slow.Input} kept the ring thread busy for more than a third of link_down")) return;
-        Log.SlowInput(logger, self, slow.Input, (long)slow.CpuTime.TotalMilliseconds, (long)slow.LinkDown.TotalMilliseconds);
+        if (!_rateLimiter.ShouldLog($"{slow.Input} kept the ring thread busy for more than a third of link_down")) return;
+        Log.RingThreadBusyTooLong(logger, self, slow.Input, (long)slow.CpuTime.TotalMilliseconds, (long)slow.LinkDown.TotalMilliseconds);
     }
 
     private static string FormatRule(FaultRule rule) =>

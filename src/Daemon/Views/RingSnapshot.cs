@@ -28,7 +28,7 @@ internal sealed record RingSnapshot(
     public NodeSet ConnectedTripwires { get; init; }
 
     /// <summary>The time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
-    public TimeSpan? SinceStall { get; init; }
+    public TimeSpan? TimeSinceLastStall { get; init; }
 
     /// <summary>Copies the current ring state. Call only on the ring thread.</summary>
     /// <param name="ring">The ring thread's state.</param>
@@ -38,26 +38,26 @@ internal sealed record RingSnapshot(
     public static RingSnapshot Capture(RingQueryContext ring, NodeStateTracker states, RingMetrics metrics, ClusterConfiguration configuration) => new(
         configuration,
         ring.Now,
-        ring.Node.State,
+        ring.Node.RingState,
         ring.Node.View,
         ring.Node.Quorum,
         ring.Node.Configuration.WaitExplanation,
-        ring.Node.Reachable,
-        ring.Node.DescribePeers(ring.Now),
+        ring.Node.ReachableNodes,
+        ring.Node.GetPeerStatuses(ring.Now),
         [.. configuration.Nodes.Select(node => states[node.Id])],
         [.. configuration.Nodes.Select(node => states.GetAbsenceReason(node.Id, ring.Now))],
         [.. configuration.Nodes.Select(node => metrics.CountGroupsOnNode(node.Id))],
         CollectCounters(ring),
-        EnumNames.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.Dropped(r.Reason)))
+        EnumNames.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.GetDropCount(r.Reason)))
     {
-        ConnectedTripwires = ring.Tripwires & configuration.Table.All,
-        SinceStall = metrics.SinceStall(ring.Now),
+        ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
+        TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
     };
 
     // These counter names are documented in docs/operating/status.md and must not change.
     private static Dictionary<string, long> CollectCounters(RingQueryContext ring)
     {
-        var totem = ring.Node.Counters;
+        var totem = ring.Node.RingCounters;
         var counters = new Dictionary<string, long>
         {
             ["tokens_received"] = totem.TokensReceived,
@@ -67,15 +67,15 @@ internal sealed record RingSnapshot(
             ["frames_resent"] = totem.FramesResent,
             ["frames_received"] = totem.FramesReceived,
             ["frames_duplicate"] = totem.FramesDuplicate,
-            ["frames_foreign"] = totem.FramesForeign,
+            ["frames_foreign"] = totem.FramesFromOtherRings,
             ["messages_sent"] = totem.MessagesSent,
             ["messages_delivered"] = totem.MessagesDelivered,
             ["bytes_delivered"] = totem.BytesDelivered,
-            ["regular_views"] = totem.Views,
-            ["gathers"] = totem.Gathers,
+            ["regular_views"] = totem.ViewsInstalled,
+            ["gathers"] = totem.GatherCount,
             ["token_losses"] = totem.TokenLosses,
-            ["malformed"] = totem.Malformed,
-            ["rotation_ns"] = totem.RotationNanoseconds,
+            ["malformed"] = totem.MalformedPackets,
+            ["rotation_ns"] = totem.LastRotationNanoseconds,
             ["queued_bytes"] = ring.Node.QueuedBytes,
             ["tripwires"] = ring.Tripwires.Count,
         };
@@ -87,14 +87,14 @@ internal sealed record RingSnapshot(
             counters[prefix + "bytes_received"] = link.BytesReceived;
             counters[prefix + "datagrams_sent"] = link.DatagramsSent;
             counters[prefix + "bytes_sent"] = link.BytesSent;
-            counters[prefix + "send_no_room"] = link.SendBufferFull;
-            counters[prefix + "send_too_long"] = link.SendTooLong;
-            counters[prefix + "send_unreachable"] = link.SendUnreachable;
-            counters[prefix + "send_other_error"] = link.SendOtherError;
-            counters[prefix + "port_unreachable"] = link.PortUnreachable;
-            counters[prefix + "unknown_source"] = link.UnknownSource;
-            counters[prefix + "discarded"] = link.Discarded;
-            counters[prefix + "fault_dropped"] = link.FaultDropped;
+            counters[prefix + "send_no_room"] = link.SendBufferFullDrops;
+            counters[prefix + "send_too_long"] = link.SendTooLongDrops;
+            counters[prefix + "send_unreachable"] = link.SendUnreachableDrops;
+            counters[prefix + "send_other_error"] = link.SendOtherErrorDrops;
+            counters[prefix + "port_unreachable"] = link.PortUnreachableErrors;
+            counters[prefix + "unknown_source"] = link.UnknownSourceDatagrams;
+            counters[prefix + "discarded"] = link.DiscardedAfterStall;
+            counters[prefix + "fault_dropped"] = link.FaultInjectionDrops;
         }
         return counters;
     }

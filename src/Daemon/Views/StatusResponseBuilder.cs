@@ -20,7 +20,7 @@ internal sealed record DaemonIdentity(CurrentConfiguration Configuration, NodeCo
 internal sealed record StatusInputs(RingSnapshot? Ring, bool IsFresh, IReadOnlyList<Proto.Problem> Problems, string NextFailure);
 
 /// <summary>Builds the GetStatus response from a snapshot of the ring. Has no side effects.</summary>
-internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews protoViews, ProtoQuorum protoQuorum)
+internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMapper protoViews, QuorumProtoMapper protoQuorum)
 {
     private const string Stalled = "stalled";
 
@@ -38,7 +38,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews 
         var configuration = snapshot?.Configuration ?? identity.Configuration.Value;
         var response = new Proto.GetStatusResponse
         {
-            Cluster = configuration.Cluster,
+            Cluster = configuration.ClusterName,
             Node = identity.Self.Id.Value,
             NodeName = identity.Self.Name,
             Version = DaemonVersion.Text,
@@ -53,7 +53,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews 
             FaultInjection = identity.AllowFaultInjection,
             UptimeMs = now.Nanoseconds / 1_000_000,
             Profile = configuration.Timing.Profile,
-            Boot = ProtoViews.FormatIncarnationId(identity.Incarnation.Short),
+            Boot = ViewProtoMapper.FormatIncarnationId(identity.Incarnation.ShortId),
             TNs = monotonicNanoseconds,
             ConfigurationWaits = snapshot is null ? "" : protoQuorum.Format(snapshot.PendingConfigurationReason),
             UpgradeWaits = quorum is null ? "" : protoQuorum.DescribePendingUpgrade(quorum),
@@ -98,7 +98,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews 
 
     private void AddObservedState(Proto.NodeStatus status, RingSnapshot snapshot, int position)
     {
-        var table = snapshot.Configuration.Table;
+        var table = snapshot.Configuration.NodeTable;
         status.Groups = (uint)snapshot.GroupCounts[position];
         status.Absence = snapshot.AbsenceReasons[position];
         if (table[position] == identity.Self.Id) status.Hears.Add(ToNodeIds(table, snapshot.Reachable));
@@ -110,7 +110,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews 
         }
     }
 
-    private static IEnumerable<uint> ToNodeIds(NodeTable table, NodeSet set) => table.Nodes(set & table.All).Select(id => (uint)id.Value);
+    private static IEnumerable<uint> ToNodeIds(NodeTable table, NodeSet set) => table.ToNodeIds(set & table.All).Select(id => (uint)id.Value);
 
     private static Proto.LinkStatus BuildLinkStatus(LinkStatus link, Instant now) => new()
     {
@@ -122,10 +122,10 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews 
             _ => Proto.LinkState.Down,
         },
         RttUs = link.Rtt is { } rtt ? rtt.Ticks / TimeSpan.TicksPerMicrosecond : 0,
-        Loss = link.Loss ?? 0,
-        Hears = link.Hears,
-        HeardByPeer = link.HeardByPeer,
-        DatagramBytes = (uint)link.DatagramBytes,
-        LastHeardMs = link.LastHeard is { } ago ? ago.Ticks / TimeSpan.TicksPerMillisecond : -1,
+        Loss = link.LossRate ?? 0,
+        Hears = link.IsReceiving,
+        HeardByPeer = link.IsPeerReceiving,
+        DatagramBytes = (uint)link.PathMtuBytes,
+        LastHeardMs = link.TimeSinceLastReceive is { } ago ? ago.Ticks / TimeSpan.TicksPerMillisecond : -1,
     };
 }

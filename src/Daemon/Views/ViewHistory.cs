@@ -16,13 +16,13 @@ internal sealed class ViewHistory : RevisionHistory<InstalledView>
     private InstalledView? _lastRegular;
 
     /// <summary>The current regular (non-transitional) view, or null before the first one.</summary>
-    public InstalledView? LastRegular => Volatile.Read(ref _lastRegular);
+    public InstalledView? LastRegularView => Volatile.Read(ref _lastRegular);
 
     /// <summary>Appends an installed view. Call only on the ring thread.</summary>
     public InstalledView Add(View view, long position, long time)
     {
         var installed = new InstalledView(view, NextRevision, position, time);
-        if (!view.Transitional) Volatile.Write(ref _lastRegular, installed);
+        if (!view.IsTransitional) Volatile.Write(ref _lastRegular, installed);
         Append(installed);
         return installed;
     }

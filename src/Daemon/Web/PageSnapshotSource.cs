@@ -11,11 +11,11 @@ namespace Membership.Daemon.Web;
 /// <param name="feed">Provides the resource state.</param>
 /// <param name="json">Serializes the snapshot.</param>
 /// <param name="getChangeCount">Returns a change counter. While the counter is unchanged, the cached snapshot is reused and the ring thread gets only a liveness check.</param>
-internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationToken, Task<GetStatusResponse>> status, ResourceFeed feed, PageSerializer json, Func<int> getChangeCount)
+internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationToken, Task<GetStatusResponse>> status, ResourceOutputRouter feed, WebPageJsonSerializer json, Func<int> getChangeCount)
 {
     private const string Stalled = "stalled";
 
-    private static readonly TimeSpan ShareFor = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan SnapshotReuseWindow = TimeSpan.FromMilliseconds(400);
 
     /// <summary>The maximum age of a cached snapshot. The limit reveals problems that get worse merely because time passes.</summary>
     private static readonly TimeSpan CacheMaxAge = TimeSpan.FromSeconds(10);
@@ -23,7 +23,7 @@ internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationTo
     private static readonly TimeSpan LivenessTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly ResourceStateMapper _resources = new(node.Current, node.QuorumFormatter, node.QuorumHistory);
+    private readonly ResourceStateMapper _resources = new(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory);
     private Task<PageSnapshot>? _last;
     private long _lastReadAt;
     private CachedStatus? _cached;
@@ -42,7 +42,7 @@ internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationTo
     {
         lock (_gate)
         {
-            if (_last is { IsFaulted: false } last && (!last.IsCompleted || TimeProvider.System.GetElapsedTime(_lastReadAt) < ShareFor)) return last;
+            if (_last is { IsFaulted: false } last && (!last.IsCompleted || TimeProvider.System.GetElapsedTime(_lastReadAt) < SnapshotReuseWindow)) return last;
             _lastReadAt = TimeProvider.System.GetTimestamp();
             return _last = ReadAsync();
         }
@@ -54,18 +54,18 @@ internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationTo
     private async Task<PageSnapshot> ReadAsync()
     {
         var count = getChangeCount();
-        if (_cached is { } last && last.ChangeCount == count && TimeProvider.System.GetElapsedTime(last.At) is var age && age < CacheMaxAge && await IsAliveAsync()) return new PageSnapshot(last.StateJson, PageSerializer.SerializeDurations(last.Status, age, TimeProvider.System.GetUtcNow()), IsAlive: true);
+        if (_cached is { } last && last.ChangeCount == count && TimeProvider.System.GetElapsedTime(last.At) is var age && age < CacheMaxAge && await IsRingThreadRespondingAsync()) return new PageSnapshot(last.StateJson, WebPageJsonSerializer.SerializeDurations(last.Status, age, TimeProvider.System.GetUtcNow()), IsAlive: true);
         var at = TimeProvider.System.GetTimestamp();
         var now = await status(CancellationToken.None);   // not cancellable, because other readers may share this query
-        var resources = feed.States.Current is { } known ? _resources.ToProto(known) : new ResourceTable();
+        var resources = feed.StateHistory.Current is { } known ? _resources.ToProto(known) : new ResourceTable();
         var quorum = node.QuorumHistory.Current is { } quorumState ? node.QuorumFormatter.ToProto(quorumState) : null;
         var isAlive = now.RingState != Stalled;
         var cached = new CachedStatus(now, json.SerializeSnapshot(now, resources, quorum), at, count);
         _cached = isAlive ? cached : null;
-        return new PageSnapshot(cached.StateJson, PageSerializer.SerializeDurations(now, TimeSpan.Zero, TimeProvider.System.GetUtcNow()), isAlive);
+        return new PageSnapshot(cached.StateJson, WebPageJsonSerializer.SerializeDurations(now, TimeSpan.Zero, TimeProvider.System.GetUtcNow()), isAlive);
     }
 
-    private async Task<bool> IsAliveAsync()
+    private async Task<bool> IsRingThreadRespondingAsync()
     {
         try
         {

@@ -18,10 +18,10 @@ namespace Membership.Daemon.Web;
 /// <param name="json">Serializes simulation results and the event history.</param>
 /// <param name="current">The active configuration. Its node names are accepted as host names in requests.</param>
 /// <param name="stoppingToken">Cancelled when the daemon stops.</param>
-internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf, HistoryModule history, PageSerializer json, CurrentConfiguration current, CancellationToken stoppingToken)
+internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf, HistoryModule history, WebPageJsonSerializer json, CurrentConfiguration current, CancellationToken stoppingToken)
 {
     /// <summary>The maximum number of concurrent live streams. The limit leaves server connections free for other requests.</summary>
-    public const int ReadersMax = 16;
+    public const int LiveStreamsMax = 16;
 
     /// <summary>The minimum interval between two snapshots on a live stream.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -29,23 +29,23 @@ internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf
     private const string UnknownHostMessage =
         "this page is not served under this host name: use its IP address, or add the name to api.page_hosts\n";
 
-    private readonly HostHeaderAllowList _hosts = HostHeaderAllowList.Create(current);
-    private int _readers;
+    private readonly HostHeaderAllowList _hostAllowList = HostHeaderAllowList.Create(current);
+    private int _liveStreamCount;
 
     /// <summary>Handles one HTTP request. Returns false if the path does not belong to the page.</summary>
     public async Task<bool> TryHandleAsync(HttpContext context)
     {
         var path = context.Request.Path.Value ?? "";
-        var file = PageFiles.Find(path);
+        var file = WebPageFiles.Find(path);
         if (file is null && path is not ("/live" or "/whatif" or "/history")) return false;
-        context.Response.Headers.ContentSecurityPolicy = PageFiles.ContentSecurityPolicy;
+        context.Response.Headers.ContentSecurityPolicy = WebPageFiles.ContentSecurityPolicy;
         context.Response.Headers["Referrer-Policy"] = "no-referrer";
-        if (!await _hosts.AllowsAsync(context.Request.Host.Host, context.RequestAborted))
+        if (!await _hostAllowList.AllowsAsync(context.Request.Host.Host, context.RequestAborted))
             await WriteResponseAsync(context, StatusCodes.Status421MisdirectedRequest, UnknownHostMessage);
         else if (!HttpMethods.IsGet(context.Request.Method)) await WriteResponseAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is read-only\n");
         else if (path == "/live") await StreamSnapshotsAsync(context);
         else if (path == "/whatif") await HandleWhatIfAsync(context);
-        else if (path == "/history") await WriteResponseAsync(context, StatusCodes.Status200OK, json.SerializeHistory(await Task.Run(() => history.ReadEvents(new GetHistoryRequest { Last = PageFiles.EventsMax }), context.RequestAborted)), "application/json; charset=utf-8");
+        else if (path == "/history") await WriteResponseAsync(context, StatusCodes.Status200OK, json.SerializeHistory(await Task.Run(() => history.ReadEvents(new GetHistoryRequest { Last = WebPageFiles.HistoryEventsMax }), context.RequestAborted)), "application/json; charset=utf-8");
         else if (file is var (text, type)) await WriteResponseAsync(context, StatusCodes.Status200OK, text, type);
         return true;
     }
@@ -55,9 +55,9 @@ internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf
     {
         try
         {
-            if (Interlocked.Increment(ref _readers) > ReadersMax)
+            if (Interlocked.Increment(ref _liveStreamCount) > LiveStreamsMax)
             {
-                await WriteResponseAsync(context, StatusCodes.Status503ServiceUnavailable, string.Create(CultureInfo.InvariantCulture, $"too many open pages: the limit is {ReadersMax}\n"));
+                await WriteResponseAsync(context, StatusCodes.Status503ServiceUnavailable, string.Create(CultureInfo.InvariantCulture, $"too many open pages: the limit is {LiveStreamsMax}\n"));
                 return;
             }
 
@@ -85,7 +85,7 @@ internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf
         }
         finally
         {
-            Interlocked.Decrement(ref _readers);
+            Interlocked.Decrement(ref _liveStreamCount);
         }
     }
 

@@ -12,14 +12,14 @@ namespace Membership.Daemon.WhatIf;
 internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Shortest, TimeSpan Longest, string Note)
 {
     /// <summary>The time from a failure until the lost node's leases have certainly expired.</summary>
-    public static TimeSpan LeaseExpiry(ClusterConfiguration configuration) =>
-        ReplicationOptions.ExpiryWaitFor(ReplicationOptions.LeaseDurationFor(configuration.Timing.LinkDown));
+    public static TimeSpan GetTimeUntilLeasesExpire(ClusterConfiguration configuration) =>
+        ReplicationOptions.GetLeaseExpiryWait(ReplicationOptions.LeaseDurationFor(configuration.Timing.LinkDownTimeout));
 
     /// <summary>Estimates the wait for one simulated fencing operation.</summary>
     /// <param name="hasPower">True if the node is only partitioned, so that its devices cannot report it as off before it is fenced.</param>
     public static FencingWait Estimate(FencingForecast fencing, ClusterConfiguration configuration, bool hasPower)
     {
-        var (name, expiry) = (configuration.NameOf(fencing.Node), LeaseExpiry(configuration));
+        var (name, expiry) = (configuration.NameOf(fencing.Node), GetTimeUntilLeasesExpire(configuration));
         var reset = expiry + fencing.WatchdogWait;
         if (fencing.Executor is not { } executor)
         {

@@ -20,8 +20,8 @@ internal sealed record ProposedConfiguration(ClusterConfiguration Configuration,
     /// <exception cref="RpcException">The file has errors.</exception>
     public static ProposedConfiguration Parse(Proto.SupposedFile file, ClusterConfiguration activeConfiguration, IReadOnlyCollection<NodeId> members)
     {
-        var read = ConfigurationReader.Read(activeConfiguration.File, file.Yaml.Span, self: null);   // parse it as if it replaced the active file at the same path
-        if (read.Configuration is not { } configuration) throw ApiErrors.Invalid("FILE_MISTAKES", string.Join('\n', read.Errors.Select(error => error with { File = file.Name })));
+        var read = ConfigurationReader.Read(activeConfiguration.FilePath, file.Yaml.Span, self: null);   // parse it as if it replaced the active file at the same path
+        if (read.Configuration is not { } configuration) throw ApiErrors.InvalidArgument("FILE_MISTAKES", string.Join('\n', read.Errors.Select(error => error with { File = file.Name })));
         var (restarts, reloads) = Split(ConfigurationDifferences.Compare(activeConfiguration, configuration), difference => difference.NeedsRestart || RestartScope.RequiresFullClusterRestart(difference.What));
         List<string> notes = [];
         if (reloads.Count > 0) notes.Add($"Changes for all nodes: {string.Join("; ", reloads.Select(ConfigurationDifferences.Format))}.");

@@ -17,12 +17,12 @@ namespace Membership.Daemon.WhatIf;
 /// <summary>Implements WhatIfService from proto/membership/v1/whatif.proto. Simulations run on a copy of the state, and the ring thread only makes that copy.</summary>
 /// <param name="node">The local node.</param>
 /// <param name="feed">Provides the current resource state.</param>
-internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.WhatIfService.WhatIfServiceBase, IDaemonModule
+internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) : Proto.WhatIfService.WhatIfServiceBase, IDaemonModule
 {
     private static readonly ResourceSnapshot NoResources = new(FailoverState.Unknown, 0, 0);
 
     private readonly Channel<bool> _simulationSlot = Channel.CreateBounded<bool>(1);   // admits one simulation at a time; with 64 nodes and 500 resources, one keeps a CPU busy for a while
-    private readonly ResourceStateMapper _resources = new(node.Current, node.QuorumFormatter, node.QuorumHistory);
+    private readonly ResourceStateMapper _resources = new(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory);
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
@@ -32,13 +32,13 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
     /// <exception cref="RpcException">The scenario is invalid, for example because it names an unknown node, or the ring thread has stopped.</exception>
     public async Task<Proto.SimulateResponse> SimulateAsync(Proto.SimulateRequest request, CancellationToken cancellationToken)
     {
-        if (request.Suppositions.Count == 0) throw ApiErrors.Invalid("NOTHING_SUPPOSED", "the what-if request is empty. Specify at least one event, such as a node losing power.");
+        if (request.Suppositions.Count == 0) throw ApiErrors.InvalidArgument("NOTHING_SUPPOSED", "the what-if request is empty. Specify at least one event, such as a node losing power.");
         await _simulationSlot.Writer.WriteAsync(true, cancellationToken);
         try
         {
-            var (quorumInput, forecast, peers) = await node.Host.QueryAsync(static ring => (ring.Node.QuorumInput, ring.Node.Forecast, ring.Node.Links.GetStatus(ring.Now)), cancellationToken).WithStoppedAsRpcError();
-            var known = feed.States.Current ?? NoResources;
-            var scenario = WhatIfScenario.Parse(request.Suppositions, number => ApiErrors.FindNode(node.Current.Value, number), (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
+            var (quorumInput, forecast, peers) = await node.Host.QueryAsync(static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast, ring.Node.Links.GetPeerStatuses(ring.Now)), cancellationToken).WithStoppedAsRpcError();
+            var known = feed.StateHistory.Current ?? NoResources;
+            var scenario = WhatIfScenario.Parse(request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number), (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
             foreach (var act in scenario.Operations.OfType<Operation.Act>()) EnsureResourceExists(known, act.Name);
             return await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
         }
@@ -51,7 +51,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
     private Proto.SimulateResponse RunSimulation(QuorumInput quorumInput, Forecast? forecast, ResourceSnapshot known, WhatIfScenario scenario)
     {
         var currentMembers = quorumInput.Present.Select(static present => present.Node).ToList();
-        var left = quorumInput.Without(scenario.Lost);
+        var left = quorumInput.WithoutMembers(scenario.Lost);
         var simulatedInput = left with
         {
             Present = [.. left.Present.Concat(scenario.Rejoining.Except(currentMembers).Select(static back => new PresentNode(back, false, false, false))).OrderBy(static present => present.Node)],
@@ -59,7 +59,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
         };
         var decision = QuorumRule.Decide(simulatedInput);
         NodeId[] members = [.. simulatedInput.Present.Select(static present => present.Node)];
-        var file = scenario.File is { } changed && decision.IsQuorate ? ProposedConfiguration.Parse(changed, node.Current.Value, members) : null;   // a configuration cannot become active without quorum
+        var file = scenario.ProposedFile is { } changed && decision.IsQuorate ? ProposedConfiguration.Parse(changed, node.CurrentConfiguration.Value, members) : null;   // a configuration cannot become active without quorum
         List<string> notes = [.. scenario.Notes, .. file?.Notes ?? []];
         if (file is not null && TryApplyConfiguration(file, ref simulatedInput, ref decision) is { } rejectionReason)
         {
@@ -74,7 +74,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
             Votes = decision.Votes,
             VotesNeeded = decision.Needed,
             VotesExpected = decision.Expected,
-            QuorumReason = decision.Explanation.Format(nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.Current.NameOf(nodeId)),
+            QuorumReason = decision.Explanation.Format(nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.CurrentConfiguration.NameOf(nodeId)),
             Notes = { notes },
             Era = known.State.Place.Era,
             Place = known.State.Place.Step,
@@ -89,12 +89,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
         }
 
         var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources);
-        response.NextFailure = NextFailureForecaster.Describe(state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.Find(nodeId)?.Name ?? NameOf(nodeId), simulatedInput.IsWitnessGranted, []);
+        response.NextFailure = NextFailureForecaster.ComputeForecastText(state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.Find(nodeId)?.Name ?? NameOf(nodeId), simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
         response.Resources = _resources.ToProto(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
         var fenced = prediction.Value.Next.Fenced
-            .Select(fencing => FencingWait.Estimate(fencing, node.Current.Value, hasPower: !scenario.WithoutPower.Contains(fencing.Node))).ToList();
+            .Select(fencing => FencingWait.Estimate(fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced));
         return response;
@@ -116,14 +116,14 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
         var voters = quorumInput.Options.Voters;
         return state with
         {
-            Members = [.. voters.Select(voter => new QuorumMember(voter.Node, quorumInput.Record.Voting.VotesOf(voter), quorumInput.Present.Any(present => present.Node == voter.Node)))],
-            QuorateAlone = quorumInput.Options.Mode == QuorumMode.TwoNode ? [.. voters.Select(static voter => voter.Node)] : [],
+            Members = [.. voters.Select(voter => new QuorumMember(voter.Node, quorumInput.Record.Voting.GetEffectiveVotes(voter), quorumInput.Present.Any(present => present.Node == voter.Node)))],
+            NodesQuorateAlone = quorumInput.Options.Mode == QuorumMode.TwoNode ? [.. voters.Select(static voter => voter.Node)] : [],
         };
     }
 
     private IEnumerable<Proto.SupposedChange> ListPlacementChanges(FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits)
     {
-        var takeover = FencingWait.LeaseExpiry(node.Current.Value);
+        var takeover = FencingWait.GetTimeUntilLeasesExpire(node.CurrentConfiguration.Value);
         foreach (var resource in after.Resources)
         {
             var from = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name)?.Owner;
@@ -137,7 +137,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
                 Name = resource.Spec.Name,
                 From = from?.Value ?? 0,
                 To = resource.Owner?.Value ?? 0,
-                Reason = node.QuorumFormatter.WithNames(resource.Reason),
+                Reason = node.QuorumFormatter.ReplaceNodeIdsWithNames(resource.Reason),
                 SilentMs = (long)downtime.TotalMilliseconds,
                 SilentMaxMs = fencing.Select(static wait => (long)wait.Longest.TotalMilliseconds).DefaultIfEmpty().Max(),
                 NeedsOperator = resource.NeedsOperator,
@@ -148,15 +148,15 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
     /// <summary>Returns the links over which this node would still reach the given node. For the local node itself, returns the links over which it would reach any peer.</summary>
     private List<string> GetRemainingLinks(IReadOnlyList<PeerStatus> peers, NodeId nodeId, IReadOnlyCollection<(NodeId Node, string Link)> failedLinks)
     {
-        var configured = node.Current.Value.Find(nodeId)?.Links.Count ?? 0;
+        var configured = node.CurrentConfiguration.Value.Find(nodeId)?.Links.Count ?? 0;
         var names = Enumerable.Range(0, configured).Select(static index => $"{(char)('A' + index)}").ToList();
         if (failedLinks.FirstOrDefault(each => each.Node == nodeId && !names.Contains(each.Link)).Link is { } unknown) throw RichError.Of(StatusCode.NotFound, "LINK_NOT_FOUND", $"{NameOf(nodeId)} has no link {unknown}; its links are {string.Join(", ", names)}.").ToException();
         var left =
             from peer in peers
-            where nodeId == node.Id || peer.Node == nodeId
+            where nodeId == node.LocalNodeId || peer.Node == nodeId
             from link in peer.Links
             let name = $"{link.Link.Name}"
-            where link.State == LinkState.Up && !failedLinks.Contains((node.Id, name)) && !failedLinks.Contains((peer.Node, name))
+            where link.State == LinkState.Up && !failedLinks.Contains((node.LocalNodeId, name)) && !failedLinks.Contains((peer.Node, name))
             select name;
         return [.. left.Distinct().Order(StringComparer.Ordinal)];
     }
@@ -169,5 +169,5 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
         throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {hint}.", ("resource", name)).ToException();
     }
 
-    private string NameOf(NodeId nodeId) => node.Current.GetDisplayName(nodeId);
+    private string NameOf(NodeId nodeId) => node.CurrentConfiguration.GetDisplayName(nodeId);
 }

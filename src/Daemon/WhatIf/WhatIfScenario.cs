@@ -13,10 +13,10 @@ namespace Membership.Daemon.WhatIf;
 internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> Rejoining, bool LosesWitness, IReadOnlyList<Operation> Operations, IReadOnlyList<string> Notes)
 {
     /// <summary>The configuration file that all members would use, or null to keep the active configuration.</summary>
-    public Proto.SupposedFile? File { get; private init; }
+    public Proto.SupposedFile? ProposedFile { get; private init; }
 
     /// <summary>The lost nodes that lose power. The others are only partitioned.</summary>
-    public IReadOnlySet<NodeId> WithoutPower { get; private init; } = new SortedSet<NodeId>();
+    public IReadOnlySet<NodeId> NodesWithoutPower { get; private init; } = new SortedSet<NodeId>();
 
     /// <summary>Builds a scenario from the events in a what-if request.</summary>
     /// <param name="suppositions">The hypothetical events.</param>
@@ -54,6 +54,6 @@ internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<No
             notes.Add(remainingLinks.Count == 0 ? $"{nameOf(node)} has no link left and is isolated." : $"{nameOf(node)} stays in the cluster: it is still reachable on link {string.Join(" and ", remainingLinks)}{(remainingLinks.Count == 1 ? ", with no redundancy left" : "")}.");
         }
 
-        return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes) { File = file, WithoutPower = withoutPower };
+        return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes) { ProposedFile = file, NodesWithoutPower = withoutPower };
     }
 }

@@ -7,12 +7,12 @@ namespace Membership.Daemon.Witness;
 internal static class NodeCertificate
 {
     /// <summary>Returns <c>membership://CLUSTER/node/NAME</c>. The URI is unique, because cluster and node names cannot contain a slash.</summary>
-    public static string UriOf(string cluster, string node) => $"membership://{cluster}/node/{node}";
+    public static string FormatNodeUri(string cluster, string node) => $"membership://{cluster}/node/{node}";
 
     /// <summary>Returns null if the certificate identifies this node. Otherwise returns an error with the actual and the required names.</summary>
     public static string? Validate(X509Certificate2 certificate, string cluster, string node)
     {
-        var required = UriOf(cluster, node);
+        var required = FormatNodeUri(cluster, node);
         var names = CertificateNames.Of(certificate);
         if (names.Contains(required, StringComparer.Ordinal)) return null;
         var actual = names.Count == 0 ? "contains no names" : $"is for {Text.Printable.Escape(string.Join(", ", names), 200)}";

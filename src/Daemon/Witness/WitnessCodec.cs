@@ -16,40 +16,40 @@ internal static class WitnessCodec
     private const int DigestDigits = 16;
 
     /// <summary>The maximum settling time (worst-case failure detection time), which corresponds to the slowest timing that a configuration allows.</summary>
-    public static readonly TimeSpan SettleMax = TimeSpan.FromMinutes(3);
+    public static readonly TimeSpan SettlingTimeMax = TimeSpan.FromMinutes(3);
 
     /// <summary>The minimum lease. It must allow three renewals over a slow link.</summary>
-    public static readonly TimeSpan LeaseMin = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan LeaseDurationMin = TimeSpan.FromSeconds(1);
 
     /// <summary>The maximum lease. When a partition goes silent, no other can get the witness's votes for this long.</summary>
-    public static readonly TimeSpan LeaseMax = TimeSpan.FromMinutes(6);
+    public static readonly TimeSpan LeaseDurationMax = TimeSpan.FromMinutes(6);
 
     /// <summary>Validates a hello message. Returns null and sets the reason if it is invalid.</summary>
-    public static SessionHello? FromProto(WitnessHello hello, out string error)
+    public static WitnessSessionHello? FromProto(WitnessHello hello, out string error)
     {
         error = "";
-        if (!ConfigurationReader.IsName(hello.Cluster)) error = $"the cluster name is {Printable.Quote(hello.Cluster)}, not {ConfigurationReader.NameSyntax}";
-        else if (!ConfigurationReader.IsName(hello.NodeName)) error = $"the node name is {Printable.Quote(hello.NodeName)}, not {ConfigurationReader.NameSyntax}";
+        if (!ConfigurationReader.IsValidName(hello.Cluster)) error = $"the cluster name is {Printable.Quote(hello.Cluster)}, not {ConfigurationReader.NameSyntax}";
+        else if (!ConfigurationReader.IsValidName(hello.NodeName)) error = $"the node name is {Printable.Quote(hello.NodeName)}, not {ConfigurationReader.NameSyntax}";
         else if (hello.Node is 0 or > ushort.MaxValue) error = $"node id {hello.Node} is not between 1 and {ushort.MaxValue}";
         else if (hello.ConfigDigest.Length != DigestDigits || !hello.ConfigDigest.All(char.IsAsciiHexDigitLower)) error = $"the digest is {Printable.Quote(hello.ConfigDigest)}, not {DigestDigits} hex digits";
         else if (hello.Method is not (WitnessMethod.Ffsplit or WitnessMethod.Lms)) error = $"unknown algorithm {(int)hello.Method}";
         else if (hello.Tie is < WitnessTie.Lowest or > WitnessTie.List) error = $"unknown tie-breaker {(int)hello.Tie}";
-        else if (hello.TieNodes.Count > NodeTable.Max || hello.TieNodes.Any(node => node is 0 or > ushort.MaxValue)) error = "the tie-breaker's node list is too long or contains an invalid node id";
-        else if (Milliseconds(hello.LeaseMs) < LeaseMin || Milliseconds(hello.LeaseMs) > LeaseMax) error = $"the lease of {hello.LeaseMs} ms is not between {Units.Format(LeaseMin)} and {Units.Format(LeaseMax)}";
-        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettleMax) error = $"the settling time of {hello.SettleMs} ms is not between 1ms and {Units.Format(SettleMax)}";
+        else if (hello.TieNodes.Count > NodeTable.NodesMax || hello.TieNodes.Any(node => node is 0 or > ushort.MaxValue)) error = "the tie-breaker's node list is too long or contains an invalid node id";
+        else if (Milliseconds(hello.LeaseMs) < LeaseDurationMin || Milliseconds(hello.LeaseMs) > LeaseDurationMax) error = $"the lease of {hello.LeaseMs} ms is not between {Units.Format(LeaseDurationMin)} and {Units.Format(LeaseDurationMax)}";
+        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettlingTimeMax) error = $"the settling time of {hello.SettleMs} ms is not between 1ms and {Units.Format(SettlingTimeMax)}";
         else if (hello.LinkDownMs > hello.SettleMs) error = $"the settling time of {hello.SettleMs} ms is shorter than link_down ({hello.LinkDownMs} ms)";
         if (error.Length > 0) return null;
         var tie = new WitnessTieBreaker(
             hello.Tie switch { WitnessTie.Highest => TieBreakerKind.Highest, WitnessTie.List => TieBreakerKind.List, _ => TieBreakerKind.Lowest },
             [.. hello.TieNodes.Select(node => new NodeId((ushort)node))]);
-        var read = new SessionHello(new NodeId((ushort)hello.Node), hello.Boot, hello.ConfigDigest, ToAlgorithm(hello.Method), hello.Votes, tie,
+        var read = new WitnessSessionHello(new NodeId((ushort)hello.Node), hello.Boot, hello.ConfigDigest, ToAlgorithm(hello.Method), hello.Votes, tie,
             Milliseconds(hello.LeaseMs), Milliseconds(hello.SettleMs))
         { ReportsVotingNumber = hello.SaysTerms };
-        return hello.LinkDownMs == 0 ? read : read with { LinkDown = Milliseconds(hello.LinkDownMs) };
+        return hello.LinkDownMs == 0 ? read : read with { LinkDownTimeout = Milliseconds(hello.LinkDownMs) };
     }
 
     /// <summary>Converts a hello to its protobuf form.</summary>
-    public static WitnessHello ToProto(SessionHello hello, string cluster, string nodeName) => new()
+    public static WitnessHello ToProto(WitnessSessionHello hello, string cluster, string nodeName) => new()
     {
         Cluster = cluster,
         Node = hello.Node.Value,
@@ -62,24 +62,24 @@ internal static class WitnessCodec
         TieNodes = { hello.TieBreaker.Nodes.Select(node => (uint)node.Value) },
         LeaseMs = (uint)hello.Lease.TotalMilliseconds,
         SettleMs = (uint)hello.Settle.TotalMilliseconds,
-        LinkDownMs = (uint)hello.LinkDown.TotalMilliseconds,
+        LinkDownMs = (uint)hello.LinkDownTimeout.TotalMilliseconds,
         SaysTerms = hello.ReportsVotingNumber,
     };
 
     /// <summary>Validates a report from a session's node. Returns null and sets the reason if it is invalid.</summary>
-    public static NodeReport? FromProto(WitnessReport report, SessionHello from, out string error)
+    public static WitnessNodeReport? FromProto(WitnessReport report, WitnessSessionHello from, out string error)
     {
         error = "";
         var members = new List<WeightedMember>();
         if (report.Number == 0) error = "the report number is 0, but numbers start at 1";
         else if (report.Ring is not { Representative: > 0 and <= ushort.MaxValue }) error = "the report has no valid ring id";
         else if (report.Heuristics is < Heuristics.None or > Heuristics.Failed) error = $"unknown heuristics result {(int)report.Heuristics}";
-        else if (report.Members.Count is 0 or > NodeTable.Max) error = $"the member count {report.Members.Count} is not between 1 and {NodeTable.Max}";
+        else if (report.Members.Count is 0 or > NodeTable.NodesMax) error = $"the member count {report.Members.Count} is not between 1 and {NodeTable.NodesMax}";
         else if (!TryReadMembers(report, members)) error = "the members are not valid node ids in ascending order, or their votes exceed the cluster's total";
         else if (!members.Exists(member => member.Node == from.Node && member.Incarnation == from.Incarnation)) error = $"the view does not contain the reporting node {from.Node}";
         else if (!members.Exists(member => member.Node.Value == report.Ring.Representative)) error = "the ring's representative is not a member";
         if (error.Length > 0) return null;
-        return new NodeReport(from.Node, from.Incarnation, ConvertRing(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
+        return new WitnessNodeReport(from.Node, from.Incarnation, ConvertRing(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
             (HeuristicsResult)report.Heuristics, default)
         { Era = report.Era, VotingNumber = report.Terms };
     }
@@ -92,27 +92,27 @@ internal static class WitnessCodec
     public static WitnessRing ConvertRing(RingId ring) => new() { Representative = ring.Representative.Value, Sequence = ring.Sequence, Incarnation = ring.Incarnation };
 
     /// <summary>Converts a response to its protobuf form.</summary>
-    public static V1.WitnessAnswer ToProto(SessionResponse response)
+    public static V1.WitnessAnswer ToProto(WitnessSessionResponse response)
     {
         var written = ToProtoRequiredFields(response);
-        if (response.LastGrantElsewhere is { } lastGrantElsewhere) written.Elsewhere = lastGrantElsewhere;
+        if (response.LastGrantWithoutNode is { } lastGrantElsewhere) written.Elsewhere = lastGrantElsewhere;
         return written;
     }
 
-    private static V1.WitnessAnswer ToProtoRequiredFields(SessionResponse response) => new()
+    private static V1.WitnessAnswer ToProtoRequiredFields(WitnessSessionResponse response) => new()
     {
         Number = response.Number,
         Ring = ConvertRing(response.Ring),
         Verdict = response.Verdict switch
         {
-            Verdict.Granted => WitnessVerdict.Granted,
-            Verdict.Refused => WitnessVerdict.Refused,
+            VoteDecision.Granted => WitnessVerdict.Granted,
+            VoteDecision.Refused => WitnessVerdict.Refused,
             _ => WitnessVerdict.Wait,
         },
         Epoch = response.Epoch,
-        LeaseMs = response.Verdict is Verdict.Granted ? (uint)response.Lease.TotalMilliseconds : 0,
+        LeaseMs = response.Verdict is VoteDecision.Granted ? (uint)response.Lease.TotalMilliseconds : 0,
         Reason = response.Reason,
-        HoldMs = response.Verdict is Verdict.Granted ? (uint)response.Hold.TotalMilliseconds : 0,
+        HoldMs = response.Verdict is VoteDecision.Granted ? (uint)response.Hold.TotalMilliseconds : 0,
         Era = response.Era,
         Terms = response.VotingNumber,
         Remembers = true,

@@ -12,7 +12,7 @@ public static class Varint
     public const int BytesMax = 10;
 
     private const ulong ContinuationBits = 0x8080808080808080;
-    private const int WordBits = 7 * sizeof(ulong);
+    private const int PayloadBitsPerWord = 7 * sizeof(ulong);
 
     /// <summary>Returns the encoded length of a value in bytes.</summary>
     public static int Length(ulong value) => (BitOperations.Log2(value | 1) + 7) / 7;
@@ -26,7 +26,7 @@ public static class Varint
             if ((~word & ContinuationBits) is var stopBits and not 0)
             {
                 length = (BitOperations.TrailingZeroCount(stopBits) / 8) + 1;
-                return PackGroups(word & (stopBits ^ (stopBits - 1)));   // keep the bytes up to the first one without a continuation bit
+                return PackSevenBitGroups(word & (stopBits ^ (stopBits - 1)));   // keep the bytes up to the first one without a continuation bit
             }
         }
 
@@ -46,9 +46,9 @@ public static class Varint
     public static int Write(Span<byte> bytes, ulong value)
     {
         var length = Length(value);
-        if (value >> WordBits == 0 && bytes.Length >= sizeof(ulong))
+        if (value >> PayloadBitsPerWord == 0 && bytes.Length >= sizeof(ulong))
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes, SpreadGroups(value) | (ContinuationBits & ((1UL << (8 * (length - 1))) - 1)));
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes, SpreadSevenBitGroups(value) | (ContinuationBits & ((1UL << (8 * (length - 1))) - 1)));
             return length;
         }
 
@@ -59,7 +59,7 @@ public static class Varint
 
     // Removes the continuation bits by shifting neighbouring groups together by one, two and then four bits.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong PackGroups(ulong word)
+    private static ulong PackSevenBitGroups(ulong word)
     {
         word = ((word & 0x7f007f007f007f00) >> 1) | (word & 0x007f007f007f007f);
         word = ((word & 0x3fff00003fff0000) >> 2) | (word & 0x00003fff00003fff);
@@ -67,7 +67,7 @@ public static class Varint
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong SpreadGroups(ulong value)
+    private static ulong SpreadSevenBitGroups(ulong value)
     {
         value = ((value & 0x00fffffff0000000) << 4) | (value & 0x000000000fffffff);
         value = ((value & 0x0fffc0000fffc000) << 2) | (value & 0x00003fff00003fff);

@@ -7,10 +7,10 @@ namespace Membership.Grpc.Messages;
 /// <param name="message">The encoded message. Returned spans point into this buffer.</param>
 public ref struct WireReader(ReadOnlySpan<byte> message)
 {
-    private const uint Numeric = 0;
-    private const uint Fixed64 = 1;
-    private const uint LengthDelimited = 2;
-    private const uint Fixed32 = 5;
+    private const uint VarintWireType = 0;
+    private const uint Fixed64WireType = 1;
+    private const uint LengthDelimitedWireType = 2;
+    private const uint Fixed32WireType = 5;
 
     private readonly ReadOnlySpan<byte> _message = message;
     private int _position;
@@ -24,10 +24,10 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     public readonly ulong Number => _value;
 
     /// <summary>True if the current field is a varint. <see cref="Number"/> then holds its value.</summary>
-    public readonly bool IsNumber => GetWireType(_tag) == Numeric;
+    public readonly bool IsNumber => GetWireType(_tag) == VarintWireType;
 
     /// <summary>True if the current field is length-delimited (a string, bytes or a message). <see cref="Bytes"/> then holds its value.</summary>
-    public readonly bool IsBytes => GetWireType(_tag) == LengthDelimited;
+    public readonly bool IsBytes => GetWireType(_tag) == LengthDelimitedWireType;
 
     /// <summary>The number of bytes of the message that have not been read yet.</summary>
     public readonly int Left => _message.Length - _position;
@@ -52,18 +52,18 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
         var valueAt = at;
         if (tag < 1 << 3 || (uint)at >= (uint)_message.Length) throw InvalidTagError(tag);
         ulong value = _message[at++];
-        if (value >= 0x80 && (GetWireType(tag) is Numeric or LengthDelimited))
+        if (value >= 0x80 && (GetWireType(tag) is VarintWireType or LengthDelimitedWireType))
         {
             value = Varint.Read(_message[valueAt..], out var length);
             if (length == 0) throw UnterminatedVarintError();
             at += length - 1;
         }
-        if (GetWireType(tag) == LengthDelimited)
+        if (GetWireType(tag) == LengthDelimitedWireType)
         {
             if (value > (ulong)(_message.Length - at)) throw TruncatedFieldError(value, _message.Length - at);
             at += (int)value;
         }
-        else if (GetWireType(tag) != Numeric) at = valueAt + GetFixedLength(tag, _message.Length - valueAt);
+        else if (GetWireType(tag) != VarintWireType) at = valueAt + GetFixedLength(tag, _message.Length - valueAt);
         (_position, _tag, _value) = (at, tag, value);
         return true;
     }
@@ -83,8 +83,8 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     {
         var length = GetWireType(tag) switch
         {
-            Fixed64 => sizeof(ulong),
-            Fixed32 => sizeof(uint),
+            Fixed64WireType => sizeof(ulong),
+            Fixed32WireType => sizeof(uint),
             _ => throw new InvalidDataException($"a field has the unsupported wire type {GetWireType(tag)}"),
         };
         return length <= left ? length : throw TruncatedFieldError((ulong)length, left);

@@ -63,7 +63,7 @@ public static class GrpcListeners
                     connection.Features.Set(new UnixPeerFeature(peer, UnixPeer.GroupsOf(socket)));
                     source = string.Create(CultureInfo.InvariantCulture, $"user {peer.UserId}");
                 }
-                using var slot = gate.TryEnter(source, out var why);
+                using var slot = gate.TryAcquireSlot(source, out var why);
                 if (slot is null) refused?.Invoke(source, why);
                 else await next(connection).ConfigureAwait(false);
             });
@@ -105,7 +105,7 @@ public static class GrpcListeners
     private static Socket BindUnix(UnixDomainSocketEndPoint endPoint, UnixFileMode mode)
     {
         string path = endPoint.ToString();
-        RemoveStale(endPoint, path);
+        RemoveStaleSocketFile(endPoint, path);
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
@@ -120,7 +120,7 @@ public static class GrpcListeners
         }
     }
 
-    private static void RemoveStale(UnixDomainSocketEndPoint endPoint, string path)
+    private static void RemoveStaleSocketFile(UnixDomainSocketEndPoint endPoint, string path)
     {
         if (!File.Exists(path)) return;
         using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -11,8 +11,8 @@ public static class CertificateNames
     // RFC 5280, 4.2.1.6 (GeneralName): dNSName [2], uniformResourceIdentifier [6].
     private const string SubjectAlternativeNameOid = "2.5.29.17";
     private const string CommonNameOid = "2.5.4.3";
-    private static readonly Asn1Tag Dns = new(TagClass.ContextSpecific, 2);
-    private static readonly Asn1Tag Uri = new(TagClass.ContextSpecific, 6);
+    private static readonly Asn1Tag DnsNameTag = new(TagClass.ContextSpecific, 2);
+    private static readonly Asn1Tag UriNameTag = new(TagClass.ContextSpecific, 6);
 
     /// <summary>Returns the URIs, followed by the DNS names in lower case. Without either, returns the common name, or an empty list if there is none.</summary>
     public static IReadOnlyList<string> Of(X509Certificate2 certificate)
@@ -38,8 +38,8 @@ public static class CertificateNames
             while (names.HasData)
             {
                 var tag = names.PeekTag();
-                if (tag.HasSameClassAndValue(Uri)) uris.Add(names.ReadCharacterString(UniversalTagNumber.IA5String, Uri));
-                else if (tag.HasSameClassAndValue(Dns)) hosts.Add(names.ReadCharacterString(UniversalTagNumber.IA5String, Dns).ToLowerInvariant());
+                if (tag.HasSameClassAndValue(UriNameTag)) uris.Add(names.ReadCharacterString(UniversalTagNumber.IA5String, UriNameTag));
+                else if (tag.HasSameClassAndValue(DnsNameTag)) hosts.Add(names.ReadCharacterString(UniversalTagNumber.IA5String, DnsNameTag).ToLowerInvariant());
                 else names.ReadEncodedValue();
             }
         }

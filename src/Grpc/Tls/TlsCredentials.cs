@@ -6,12 +6,12 @@ public sealed class TlsCredentials
 {
     private readonly Lock _gate = new();
     private readonly TlsFiles _files;
-    private FileStamp[] _stamps;
+    private FileStamp[] _fileStamps;
     private TlsIdentity _current;
 
     private TlsCredentials(TlsFiles files, FileStamp[] stamps, TlsIdentity identity)
     {
-        (_files, _stamps, _current) = (files, stamps, identity);
+        (_files, _fileStamps, _current) = (files, stamps, identity);
     }
 
     /// <summary>Raised when a new identity has been loaded.</summary>
@@ -47,9 +47,9 @@ public sealed class TlsCredentials
         lock (_gate)
         {
             var stamps = ReadStamps(_files);
-            if (!stamps.AsSpan().SequenceEqual(_stamps))
+            if (!stamps.AsSpan().SequenceEqual(_fileStamps))
             {
-                _stamps = stamps;
+                _fileStamps = stamps;
                 try
                 {
                     changed = _current = TlsIdentity.Load(_files);
@@ -66,7 +66,7 @@ public sealed class TlsCredentials
         return current;
     }
 
-    private static FileStamp[] ReadStamps(TlsFiles files) => [.. files.All.Select(FileStamp.Read)];
+    private static FileStamp[] ReadStamps(TlsFiles files) => [.. files.AllPaths.Select(FileStamp.Read)];
 
     private readonly record struct FileStamp(long Length, DateTime LastWriteTime)
     {

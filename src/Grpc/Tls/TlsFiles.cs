@@ -31,7 +31,7 @@ public sealed record TlsFiles
             : null;
     }
 
-    internal IEnumerable<string> All => [Authorities, Certificate, Key];
+    internal IEnumerable<string> AllPaths => [Authorities, Certificate, Key];
 }
 
 /// <summary>Thrown when a certificate or key file cannot be used. The message gives the file and the remedy.</summary>

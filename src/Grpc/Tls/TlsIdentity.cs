@@ -39,10 +39,10 @@ public sealed class TlsIdentity
             throw new TlsFileException(files.Authorities, $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. Add the self-signed root CA certificate.");
         var chain = ReadCertificates(files.Certificate);
         CheckKeyFileMode(files.Key);
-        var key = Read(files.Key);
+        var key = ReadPemFile(files.Key);
         try
         {
-            var certificate = X509Certificate2.CreateFromPem(Read(files.Certificate), key);
+            var certificate = X509Certificate2.CreateFromPem(ReadPemFile(files.Certificate), key);
             chain.RemoveAt(0);   // the first certificate in the file is the local one; the rest are intermediates
             return new TlsIdentity(certificate, chain, authorities);
         }
@@ -121,7 +121,7 @@ public sealed class TlsIdentity
         var certificates = new X509Certificate2Collection();
         try
         {
-            certificates.ImportFromPem(Read(file));
+            certificates.ImportFromPem(ReadPemFile(file));
         }
         catch (CryptographicException error)
         {
@@ -132,7 +132,7 @@ public sealed class TlsIdentity
         return certificates;
     }
 
-    private static string Read(string file)
+    private static string ReadPemFile(string file)
     {
         try
         {

@@ -10,31 +10,31 @@ namespace Membership.Keeper.Addresses;
 internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpiryCount)
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
-    private const int NamesMax = 3;
+    private const int AddressesInSummaryMax = 3;
 
     /// <summary>The minimum timeout in milliseconds. Older kernels round less than one tick down to 0, which means "never expires".</summary>
-    private const int TimeoutMin = 10;
+    private const int TimeoutMinMs = 10;
 
-    /// <summary>A remaining time above this many milliseconds can only come from <see cref="LeasePage.Unlimited"/>.</summary>
-    private const long LimitedMax = LeasePage.Unlimited / NanosecondsPerMillisecond / 2;
+    /// <summary>A remaining time above this many milliseconds can only come from <see cref="LeasePage.UnlimitedDeadline"/>.</summary>
+    private const long LimitedLeaseMaxMs = LeasePage.UnlimitedDeadline / NanosecondsPerMillisecond / 2;
 
     /// <summary>The reference count of each address. If two resources request the same address, the rejected one must not remove the other's guard.</summary>
     private readonly Dictionary<IPAddress, int> _referenceCounts = [];
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<GuardTable> _tables = [];   // The tables installed in the kernel.
     private IReadOnlyList<ListedTable> _listedTables = [];     // The installed tables as the kernel lists them, with their handles.
-    private HashSet<IPAddress> _guarded = [];         // The addresses in the installed tables.
-    private bool _isChanged;                          // The installed addresses may differ from the requested ones.
-    private bool _isOpen;
+    private HashSet<IPAddress> _installedAddresses = [];         // The addresses in the installed tables.
+    private bool _hasAddressChanges;                          // The installed addresses may differ from the requested ones.
+    private bool _isPassingTraffic;
     private volatile bool _isExpired;
 
     /// <summary>The milliseconds for which the guarded addresses may still pass traffic on this node, or 0 if the lease has expired.</summary>
-    public long RemainingMilliseconds
+    public long RemainingLeaseMs
     {
         get
         {
             // Read the deadline before the expiry count: the writer increments the count before it stores the new deadline.
-            var remaining = (lease.Read() - LeasePage.Now) / NanosecondsPerMillisecond;
+            var remaining = (lease.ReadDeadline() - LeasePage.MonotonicNowNs) / NanosecondsPerMillisecond;
             return _isExpired || lease.ExpiryCount != leaseExpiryCount ? 0 : Math.Max(remaining, 0);
         }
     }
@@ -46,38 +46,38 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     public IReadOnlyCollection<IPAddress> Addresses => _referenceCounts.Keys;
 
     /// <summary>The guarded addresses as a short list for log messages.</summary>
-    public string AddressSummary => _referenceCounts.Count > NamesMax ? $"{string.Join(", ", _referenceCounts.Keys.Take(NamesMax))} and {_referenceCounts.Count - NamesMax} more" : string.Join(", ", _referenceCounts.Keys);
+    public string AddressSummary => _referenceCounts.Count > AddressesInSummaryMax ? $"{string.Join(", ", _referenceCounts.Keys.Take(AddressesInSummaryMax))} and {_referenceCounts.Count - AddressesInSummaryMax} more" : string.Join(", ", _referenceCounts.Keys);
 
     /// <summary>Whether the kernel currently passes traffic for the addresses, as far as this process knows.</summary>
-    public bool IsOpen => _isOpen;
+    public bool IsPassingTraffic => _isPassingTraffic;
 
     /// <summary>Whether the guard is open and the kernel has the requested addresses, so that only the timeout needs renewing.</summary>
-    public bool IsInSync => _isOpen && !_isChanged;
+    public bool IsInSync => _isPassingTraffic && !_hasAddressChanges;
 
     /// <summary>The guard's tables that are installed in the kernel.</summary>
     public IReadOnlyList<GuardTable> Tables => _tables;
 
     /// <summary>The lease timeout that the last nftables transaction set, in milliseconds.</summary>
-    public long CommittedMilliseconds { get; private set; }
+    public long CommittedTimeoutMs { get; private set; }
 
     /// <summary>Whether the lease is unlimited now and was also unlimited at the last transaction.</summary>
-    public bool HasUnlimitedLease => CommittedMilliseconds > LimitedMax && RemainingMilliseconds > LimitedMax;
+    public bool HasUnlimitedLease => CommittedTimeoutMs > LimitedLeaseMaxMs && RemainingLeaseMs > LimitedLeaseMaxMs;
 
     /// <summary>Whether the lease has become limited since the last transaction, or has grown by more than 10%.</summary>
     /// <remarks>
     /// A packet-based renewal must not extend the set element beyond the timeout that its transaction set. Otherwise a saved rule set could not be reloaded.
     /// </remarks>
-    public bool HasOutgrownTimeout => CommittedMilliseconds > LimitedMax || RemainingMilliseconds > CommittedMilliseconds * 1.1;
+    public bool IsCommittedTimeoutOutdated => CommittedTimeoutMs > LimitedLeaseMaxMs || RemainingLeaseMs > CommittedTimeoutMs * 1.1;
 
     /// <summary>Marks the lease as expired. The kernel closes the guard at the same moment on its own, through the timeout.</summary>
     public void MarkExpired() => _isExpired = true;
 
-    public void Fail(string reason) => _failed.TrySetResult(reason);
+    public void MarkFailed(string reason) => _failed.TrySetResult(reason);
 
     /// <summary>Increments or decrements the reference count of an address.</summary>
     public void ChangeReferenceCount(IPAddress address, bool isWanted)
     {
-        _isChanged = true;
+        _hasAddressChanges = true;
         var count = _referenceCounts.GetValueOrDefault(address) + (isWanted ? 1 : -1);
         if (count > 0) _referenceCounts[address] = count;
         else _referenceCounts.Remove(address);
@@ -97,14 +97,14 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     }
 
     /// <summary>Discards the record of the installed tables, so that the next update recreates them. Used when the kernel has lost them.</summary>
-    public void ResetTables() => (_tables, _listedTables, _guarded, _isChanged, _isOpen) = ([], [], [], true, false);
+    public void ResetTables() => (_tables, _listedTables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) = ([], [], [], true, false);
 
     /// <summary>Returns the transactions that close the guard if the lease was ended early. Each table has its own transaction, because it fails if that table has already timed out.</summary>
     public IEnumerable<byte[][]> BuildCloseTransactions()
     {
-        if (!_isOpen || RemainingMilliseconds > 0) return [];
-        _isOpen = false;
-        return _tables.Select(static table => GuardTable.Transaction([table.BuildDeleteLease()]));
+        if (!_isPassingTraffic || RemainingLeaseMs > 0) return [];
+        _isPassingTraffic = false;
+        return _tables.Select(static table => GuardTable.BuildTransaction([table.BuildDeleteLease()]));
     }
 
     /// <summary>Builds the transaction that guards the requested addresses for the remaining lease. It is empty if there is nothing to do.</summary>
@@ -113,23 +113,23 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     public byte[][] BuildUpdate(out Action onCommitted)
     {
         List<byte[]> messages = [];
-        var tables = _isChanged ? AppendAddressChanges(messages) : _tables;
-        var guarded = _isChanged ? [.. _referenceCounts.Keys] : _guarded;
+        var tables = _hasAddressChanges ? AppendAddressChanges(messages) : _tables;
+        var guarded = _hasAddressChanges ? [.. _referenceCounts.Keys] : _installedAddresses;
         // Read the remaining lease last, because the kernel starts the timeout only when it processes the message.
-        var remaining = RemainingMilliseconds is >= TimeoutMin and var enough ? enough : 0;
+        var remaining = RemainingLeaseMs is >= TimeoutMinMs and var enough ? enough : 0;
         foreach (var table in tables)
         {
-            if (_isOpen && _tables.Contains(table)) messages.Add(table.BuildDeleteLease());
+            if (_isPassingTraffic && _tables.Contains(table)) messages.Add(table.BuildDeleteLease());
             if (remaining > 0) messages.Add(table.BuildAddLease(remaining));
         }
 
         onCommitted = () =>
         {
             if (tables.Count != _tables.Count) _listedTables = [];
-            CommittedMilliseconds = remaining;
-            (_tables, _guarded, _isChanged, _isOpen) = (tables, guarded, false, remaining > 0 && tables.Count > 0);
+            CommittedTimeoutMs = remaining;
+            (_tables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) = (tables, guarded, false, remaining > 0 && tables.Count > 0);
         };
-        return messages.Count == 0 ? [] : GuardTable.Transaction(messages);
+        return messages.Count == 0 ? [] : GuardTable.BuildTransaction(messages);
     }
 
     /// <summary>Appends the messages that synchronize the tables with the requested addresses. Returns the tables that will then exist.</summary>
@@ -141,8 +141,8 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
         messages.AddRange(created.SelectMany(static table => table.BuildCreate()));
         foreach (var table in (IEnumerable<GuardTable>)[.. _tables, .. created])
         {
-            var added = _referenceCounts.Keys.Where(address => table.HandlesFamilyOf(address) && !_guarded.Contains(address)).ToList();
-            var removed = _guarded.Where(address => table.HandlesFamilyOf(address) && !_referenceCounts.ContainsKey(address)).ToList();
+            var added = _referenceCounts.Keys.Where(address => table.HandlesFamilyOf(address) && !_installedAddresses.Contains(address)).ToList();
+            var removed = _installedAddresses.Where(address => table.HandlesFamilyOf(address) && !_referenceCounts.ContainsKey(address)).ToList();
             if (added.Count > 0) messages.Add(table.BuildAddAddresses(added));
             if (removed.Count > 0) messages.Add(table.BuildRemoveAddresses(removed));
         }

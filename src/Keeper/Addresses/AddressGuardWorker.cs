@@ -14,35 +14,35 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
     private const int RenewalIntervalMinMs = 10;
     private const int RenewalIntervalMaxMs = 250;
 
-    private readonly GuardNames _names = new(keeperId);
+    private readonly GuardTableNames _names = new(keeperId);
     private readonly Lock _gate = new();
     private readonly WakeSignal _wake = new();
-    private readonly List<AddressGuard> _held = [];   // Guards that have addresses. Used only on the worker thread.
-    private readonly Dictionary<AddressGuard, GuardRenewer> _renewals = [];   // One entry for each guard in _held.
-    private List<Change> _changes = [];
-    private (long LeaseExpiryCount, AddressGuard Guard)? _latest;
+    private readonly List<AddressGuard> _activeGuards = [];   // Guards that have addresses. Used only on the worker thread.
+    private readonly Dictionary<AddressGuard, GuardRenewer> _renewers = [];   // One entry for each guard in _held.
+    private List<AddressChange> _pendingChanges = [];
+    private (long LeaseExpiryCount, AddressGuard Guard)? _latestGuard;
     private bool _isRunning;
 
-    private sealed record Change(AddressGuard Guard, IReadOnlyList<IPAddress> Addresses, bool IsWanted, TaskCompletionSource Done);
+    private sealed record AddressChange(AddressGuard Guard, IReadOnlyList<IPAddress> Addresses, bool IsWanted, TaskCompletionSource Done);
 
     /// <summary>Returns the guard for addresses that are started at the given lease expiry count, creating it if necessary.</summary>
     public AddressGuard GetGuard(long leaseExpiryCount)
     {
         lock (_gate)
         {
-            if (_latest is not { } latest || latest.LeaseExpiryCount != leaseExpiryCount) _latest = latest = (leaseExpiryCount, new AddressGuard(_names.GetName(leaseExpiryCount), lease, leaseExpiryCount));
+            if (_latestGuard is not { } latest || latest.LeaseExpiryCount != leaseExpiryCount) _latestGuard = latest = (leaseExpiryCount, new AddressGuard(_names.GetName(leaseExpiryCount), lease, leaseExpiryCount));
             return latest.Guard;
         }
     }
 
     /// <summary>Adds addresses to a guard or removes them. Completes when the kernel has applied the change.</summary>
     /// <exception cref="ResourceException">The kernel rejected the change.</exception>
-    public Task ChangeAsync(AddressGuard guard, IReadOnlyList<IPAddress> addresses, bool isWanted)
+    public Task ChangeAddressesAsync(AddressGuard guard, IReadOnlyList<IPAddress> addresses, bool isWanted)
     {
-        var change = new Change(guard, addresses, isWanted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var change = new AddressChange(guard, addresses, isWanted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         lock (_gate)
         {
-            _changes.Add(change);
+            _pendingChanges.Add(change);
             if (!_isRunning) new Thread(Run) { IsBackground = true, Name = "guards" }.Start();
             _isRunning = true;
         }
@@ -53,88 +53,88 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
 
     private void Run()
     {
-        PacketFilter? filter = null;
+        NftablesConnection? filter = null;
         while (true)
         {
-            List<Change> changes;
-            lock (_gate) (changes, _changes) = (_changes, []);
+            List<AddressChange> changes;
+            lock (_gate) (changes, _pendingChanges) = (_pendingChanges, []);
             var mustRepeat = false;
             try
             {
-                mustRepeat = Renew(filter ??= new PacketFilter(), changes);
+                mustRepeat = ApplyChangesAndRenewAll(filter ??= new NftablesConnection(), changes);
             }
             catch (ResourceException e)
             {
                 RejectChanges(changes, e.Message);
             }
 
-            if (!mustRepeat) _wake.Wait(_held.Count == 0 ? Timeout.Infinite : GetRenewalInterval(_held.Max(static guard => guard.RemainingMilliseconds)));
+            if (!mustRepeat) _wake.Wait(_activeGuards.Count == 0 ? Timeout.Infinite : GetRenewalInterval(_activeGuards.Max(static guard => guard.RemainingLeaseMs)));
         }
     }
 
     private static int GetRenewalInterval(long remainingMs) => remainingMs == 0 ? RenewalIntervalMaxMs : (int)Math.Clamp(remainingMs / 4, RenewalIntervalMinMs, RenewalIntervalMaxMs);
 
     /// <summary>Applies pending changes and renews all guards. Returns true if the round must be repeated immediately, for example after a slow transaction.</summary>
-    private bool Renew(PacketFilter filter, List<Change> changes)
+    private bool ApplyChangesAndRenewAll(NftablesConnection filter, List<AddressChange> changes)
     {
         foreach (var change in changes)
         {
             foreach (var address in change.Addresses) change.Guard.ChangeReferenceCount(address, change.IsWanted);
-            if (_held.Contains(change.Guard)) continue;
-            _held.Add(change.Guard);
-            _renewals.Add(change.Guard, new GuardRenewer(change.Guard, log));
+            if (_activeGuards.Contains(change.Guard)) continue;
+            _activeGuards.Add(change.Guard);
+            _renewers.Add(change.Guard, new GuardRenewer(change.Guard, log));
         }
 
         // Reloading a saved rule set can restore stale tables and delete the current ones.
-        var all = filter.IsChangedByOthers() || changes.Count > 0 ? filter.ListTables() : null;
+        var all = filter.WasRuleSetChangedExternally() || changes.Count > 0 ? filter.ListTables() : null;
         var mustRepeat = changes.Count > 0 && all is null;   // The listing failed, so repeat the round to find stale tables.
-        foreach (var guard in _held)
+        foreach (var guard in _activeGuards)
         {
-            if ((all is null || guard.AreTablesIntact(all)) && guard.RemainingMilliseconds > 0 && _renewals[guard].TryRenew(filter)) continue;
+            if ((all is null || guard.AreTablesIntact(all)) && guard.RemainingLeaseMs > 0 && _renewers[guard].TryRenew(filter)) continue;
             var began = TimeProvider.System.GetTimestamp();
-            var errno = Renew(filter, guard, all);
-            mustRepeat |= errno == 0 && guard.RemainingMilliseconds > 0 && TimeProvider.System.GetElapsedTime(began) > TransactionDelayMax;
-            if (errno != 0) Fail(guard, changes, $"nftables rejected the lease guard for the address: {Libc.Describe(errno)}");
+            var errno = RenewByTransaction(filter, guard, all);
+            mustRepeat |= errno == 0 && guard.RemainingLeaseMs > 0 && TimeProvider.System.GetElapsedTime(began) > TransactionDelayMax;
+            if (errno != 0) MarkGuardFailed(guard, changes, $"nftables rejected the lease guard for the address: {Libc.Describe(errno)}");
         }
 
-        foreach (var leftover in all is null ? [] : _names.BuildCleanupTransactions(all, _held))
+        foreach (var leftover in all is null ? [] : _names.BuildCleanupTransactions(all, _activeGuards))
         {
             if (filter.Commit(leftover) is not 0 and var errno) RejectChanges(changes.Where(static change => !change.IsWanted), $"cannot remove the address's nftables guard: {Libc.Describe(errno)}");
         }
 
         foreach (var change in changes) change.Done.TrySetResult();
-        foreach (var guard in _held.FindAll(static guard => guard.Addresses.Count == 0))
+        foreach (var guard in _activeGuards.FindAll(static guard => guard.Addresses.Count == 0))
         {
-            _held.Remove(guard);
-            if (_renewals.Remove(guard, out var renewals)) renewals.Dispose();
+            _activeGuards.Remove(guard);
+            if (_renewers.Remove(guard, out var renewals)) renewals.Dispose();
         }
 
         return mustRepeat;
     }
 
     /// <summary>Updates one guard by transaction, recreating its tables if necessary. Returns 0 or an errno.</summary>
-    private int Renew(PacketFilter filter, AddressGuard guard, IReadOnlyList<ListedTable>? all)
+    private int RenewByTransaction(NftablesConnection filter, AddressGuard guard, IReadOnlyList<ListedTable>? all)
     {
-        var wasOpen = guard.IsOpen;
+        var wasOpen = guard.IsPassingTraffic;
         if (all is null || guard.AreTablesIntact(all))
         {
             foreach (var transaction in guard.BuildCloseTransactions()) _ = filter.Commit(transaction);
-            if (Commit(filter, guard) == 0) return 0;
+            if (CommitGuardUpdate(filter, guard) == 0) return 0;
             all = filter.ListTables();
         }
 
         // Recreating the guard is safe: it opens only if the lease never expired, and then no other node can own the addresses.
         var isIntact = all is null || guard.AreTablesIntact(all);
         guard.ResetTables();
-        if (Commit(filter, guard) is not 0 and var recreateErrno) return recreateErrno;
+        if (CommitGuardUpdate(filter, guard) is not 0 and var recreateErrno) return recreateErrno;
         if (!wasOpen) return 0;
         if (!isIntact) log($"restored the nftables guard for {guard.AddressSummary}, which had been removed (for example by nft flush ruleset)");
         // The kernel rounds timeouts, so a guard may close slightly before the lease expires. That case is not logged.
-        else if (guard.RemainingMilliseconds > TransactionDelayMax.TotalMilliseconds) log($"traffic for {guard.AddressSummary} was blocked briefly: the keeper was starved of CPU or restarted, and did not renew the nftables guard in time");
+        else if (guard.RemainingLeaseMs > TransactionDelayMax.TotalMilliseconds) log($"traffic for {guard.AddressSummary} was blocked briefly: the keeper was starved of CPU or restarted, and did not renew the nftables guard in time");
         return 0;
     }
 
-    private static int Commit(PacketFilter filter, AddressGuard guard)
+    private static int CommitGuardUpdate(NftablesConnection filter, AddressGuard guard)
     {
         var transaction = guard.BuildUpdate(out var onCommitted);
         if (transaction.Length > 0 && filter.Commit(transaction) is not 0 and var errno) return errno;
@@ -143,17 +143,17 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
         return 0;
     }
 
-    private static void Fail(AddressGuard guard, List<Change> changes, string reason)
+    private static void MarkGuardFailed(AddressGuard guard, List<AddressChange> changes, string reason)
     {
         var refused = changes.Where(change => change.Guard == guard).ToList();
         // A rejected caller never removes its addresses, so release its references here.
         foreach (var address in refused.Where(static change => change.IsWanted).SelectMany(static change => change.Addresses)) guard.ChangeReferenceCount(address, isWanted: false);
         RejectChanges(refused, reason);
         guard.ResetTables();
-        if (guard.Addresses.Count > 0) guard.Fail(reason);
+        if (guard.Addresses.Count > 0) guard.MarkFailed(reason);
     }
 
-    private static void RejectChanges(IEnumerable<Change> changes, string reason)
+    private static void RejectChanges(IEnumerable<AddressChange> changes, string reason)
     {
         foreach (var change in changes) change.Done.TrySetException(new ResourceException(reason));
     }

@@ -22,18 +22,18 @@ internal sealed class FrameSocket : IDisposable
     private const int FilterValuesMax = 100;
 
     // Classic BPF opcodes.
-    private const ushort LoadByte = 0x30;
-    private const ushort LoadWord = 0x20;
-    private const ushort JumpIfEqual = 0x15;
-    private const ushort Return = 0x06;
-    private const uint WholeFrame = 0xFFFF;
+    private const ushort BpfLoadByte = 0x30;
+    private const ushort BpfLoadWord = 0x20;
+    private const ushort BpfJumpIfEqual = 0x15;
+    private const ushort BpfReturn = 0x06;
+    private const uint AcceptWholeFrame = 0xFFFF;
     private const int InstructionBytes = 8;
 
     private readonly int _interfaceIndex;
     private readonly int _wordOffset;
-    private readonly FrameField[] _fields;
+    private readonly FrameField[] _requiredFields;
     private readonly Socket _socket = new(AddressFamily.Packet, SocketType.Raw, 0) { Blocking = false };
-    private readonly byte[] _peeked = new byte[1];
+    private readonly byte[] _peekBuffer = new byte[1];
 
     /// <summary>Opens the socket. It receives nothing until <see cref="SetFilter"/> sets a filter.</summary>
     /// <param name="interfaceIndex">The interface index.</param>
@@ -43,10 +43,10 @@ internal sealed class FrameSocket : IDisposable
     /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
     public FrameSocket(int interfaceIndex, ushort protocol, int wordOffset, params FrameField[] fields)
     {
-        (_interfaceIndex, _wordOffset, _fields) = (interfaceIndex, wordOffset, fields);
+        (_interfaceIndex, _wordOffset, _requiredFields) = (interfaceIndex, wordOffset, fields);
         foreach (var buffer in new[] { ForceSendBuffer, ForceReceiveBuffer }) _socket.SetRawSocketOption(SocketLevel, buffer, BitConverter.GetBytes(BufferBytes));
         SetFilter([]);   // Attach the filter before binding, so that no unfiltered frame is queued.
-        _socket.Bind(new LinkEndPoint(protocol, interfaceIndex));
+        _socket.Bind(new PacketSocketEndPoint(protocol, interfaceIndex));
     }
 
     /// <summary>Sets the filter to accept frames that contain one of these 32-bit values. With too many values, it accepts any value.</summary>
@@ -54,24 +54,24 @@ internal sealed class FrameSocket : IDisposable
     public unsafe void SetFilter(IReadOnlyCollection<uint> words)
     {
         var program = new List<byte>();
-        foreach (var (offset, value) in _fields)
+        foreach (var (offset, value) in _requiredFields)
         {
-            Add(program, LoadByte, (uint)offset);
-            Compare(program, value, skippedIfEqual: 1, skippedElse: 0);
-            Add(program, Return, 0);
+            AppendInstruction(program, BpfLoadByte, (uint)offset);
+            AppendJumpIfEqual(program, value, skippedIfEqual: 1, skippedElse: 0);
+            AppendInstruction(program, BpfReturn, 0);
         }
 
         if (words.Count <= FilterValuesMax)
         {
-            Add(program, LoadWord, (uint)_wordOffset);
+            AppendInstruction(program, BpfLoadWord, (uint)_wordOffset);
             foreach (var word in words)
             {
-                Compare(program, word, skippedIfEqual: 0, skippedElse: 1);
-                Add(program, Return, WholeFrame);
+                AppendJumpIfEqual(program, word, skippedIfEqual: 0, skippedElse: 1);
+                AppendInstruction(program, BpfReturn, AcceptWholeFrame);
             }
         }
 
-        Add(program, Return, words.Count <= FilterValuesMax ? 0 : WholeFrame);
+        AppendInstruction(program, BpfReturn, words.Count <= FilterValuesMax ? 0 : AcceptWholeFrame);
         fixed (byte* instructions = program.ToArray())
         {
             Span<byte> description = stackalloc byte[2 * sizeof(nint)];   // struct sock_fprog: instruction count and pointer.
@@ -82,7 +82,7 @@ internal sealed class FrameSocket : IDisposable
         }
     }
 
-    public void Send(ReadOnlySpan<byte> frame) => _socket.SendTo(frame, new LinkEndPoint(0, _interfaceIndex));
+    public void Send(ReadOnlySpan<byte> frame) => _socket.SendTo(frame, new PacketSocketEndPoint(0, _interfaceIndex));
 
     /// <summary>Receives a queued frame without blocking. Returns false if there is none.</summary>
     public bool TryReceive(byte[] frame)
@@ -97,11 +97,11 @@ internal sealed class FrameSocket : IDisposable
     }
 
     /// <summary>Completes when a frame may be available.</summary>
-    public async Task WaitAsync()
+    public async Task WaitForFrameAsync()
     {
         try
         {
-            await _socket.ReceiveAsync(_peeked, SocketFlags.Peek);
+            await _socket.ReceiveAsync(_peekBuffer, SocketFlags.Peek);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.NetworkDown)
         {
@@ -111,12 +111,12 @@ internal sealed class FrameSocket : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    private static void Add(List<byte> program, ushort code, uint operand) => Add(program, code, 0, 0, operand);
+    private static void AppendInstruction(List<byte> program, ushort code, uint operand) => AppendInstruction(program, code, 0, 0, operand);
 
     /// <summary>Appends a conditional jump that depends on whether the last loaded value equals the given one.</summary>
-    private static void Compare(List<byte> program, uint value, byte skippedIfEqual, byte skippedElse) => Add(program, JumpIfEqual, skippedIfEqual, skippedElse, value);
+    private static void AppendJumpIfEqual(List<byte> program, uint value, byte skippedIfEqual, byte skippedElse) => AppendInstruction(program, BpfJumpIfEqual, skippedIfEqual, skippedElse, value);
 
-    private static void Add(List<byte> program, ushort code, byte jumpIfTrue, byte jumpIfFalse, uint operand)
+    private static void AppendInstruction(List<byte> program, ushort code, byte jumpIfTrue, byte jumpIfFalse, uint operand)
     {
         Span<byte> instruction = stackalloc byte[InstructionBytes];
         BinaryPrimitives.WriteUInt16LittleEndian(instruction, code);

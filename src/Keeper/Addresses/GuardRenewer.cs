@@ -8,49 +8,49 @@ internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDi
     /// <summary>The number of consecutive failures before a warning is logged. One failure is normal on a busy host, as are a few just before the lease expires.</summary>
     private const int FailuresUntilLogged = 20;
 
-    private readonly Dictionary<GuardTable, PacketRenewal?> _tables = [];   // A null value means that the kernel rejected the renewal rules.
-    private int _failures;
+    private readonly Dictionary<GuardTable, LoopbackGuardRenewal?> _renewalsByTable = [];   // A null value means that the kernel rejected the renewal rules.
+    private int _consecutiveFailures;
 
     /// <summary>Tries to renew the guard without a transaction. Returns false if a transaction is needed.</summary>
-    public bool TryRenew(PacketFilter filter)
+    public bool TryRenew(NftablesConnection filter)
     {
         if (!guard.IsInSync) return false;
         // An unlimited lease needs no renewal, and no packet could select a long enough timeout. Only check that the element still exists.
-        if (guard.HasUnlimitedLease) return guard.Tables.All(table => filter.QueryRemaining(table.BuildLeaseQuery()) is not null);
-        if (guard.HasOutgrownTimeout) return false;
+        if (guard.HasUnlimitedLease) return guard.Tables.All(table => filter.QueryElementRemainingMs(table.BuildLeaseQuery()) is not null);
+        if (guard.IsCommittedTimeoutOutdated) return false;
 
-        foreach (var table in _tables.Keys.Except(guard.Tables).ToList()) Remove(table);
-        var renewals = guard.Tables.Select(table => GetOrInstall(filter, table)).ToList();
+        foreach (var table in _renewalsByTable.Keys.Except(guard.Tables).ToList()) Remove(table);
+        var renewals = guard.Tables.Select(table => GetOrInstallRenewal(filter, table)).ToList();
         if (renewals.Contains(null)) return false;
-        var isRenewed = renewals.OfType<PacketRenewal>()
-            .All(each => each.TryRenew(() => guard.RemainingMilliseconds, guard.CommittedMilliseconds));
-        _failures = isRenewed ? 0 : _failures + 1;
-        if (_failures == FailuresUntilLogged) LogFallback("renewal packets on the loopback interface have no effect; check that lo is up");
+        var isRenewed = renewals.OfType<LoopbackGuardRenewal>()
+            .All(each => each.TryRenew(() => guard.RemainingLeaseMs, guard.CommittedTimeoutMs));
+        _consecutiveFailures = isRenewed ? 0 : _consecutiveFailures + 1;
+        if (_consecutiveFailures == FailuresUntilLogged) LogFallback("renewal packets on the loopback interface have no effect; check that lo is up");
         return isRenewed;
     }
 
     public void Dispose()
     {
-        foreach (var table in _tables.Keys.ToList()) Remove(table);
+        foreach (var table in _renewalsByTable.Keys.ToList()) Remove(table);
     }
 
-    private PacketRenewal? GetOrInstall(PacketFilter filter, GuardTable table)
+    private LoopbackGuardRenewal? GetOrInstallRenewal(NftablesConnection filter, GuardTable table)
     {
-        if (_tables.TryGetValue(table, out var known)) return known;
+        if (_renewalsByTable.TryGetValue(table, out var known)) return known;
         try
         {
-            return _tables[table] = PacketRenewal.Install(filter, table);
+            return _renewalsByTable[table] = LoopbackGuardRenewal.Install(filter, table);
         }
         catch (ResourceException e)
         {
             LogFallback($"the kernel rejected the rules for packet-based renewal: {e.Message}");
-            return _tables[table] = null;
+            return _renewalsByTable[table] = null;
         }
     }
 
     private void Remove(GuardTable table)
     {
-        _tables.Remove(table, out var renewal);
+        _renewalsByTable.Remove(table, out var renewal);
         renewal?.Dispose();
     }
 

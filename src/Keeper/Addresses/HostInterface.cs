@@ -12,20 +12,20 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
     private const int ChangeLink = 19;
     private const int NewAddress = 20;
     private const int DeleteAddress = 21;
-    private const int Replace = 0x100;
+    private const int ReplaceFlag = 0x100;
     private const byte WithoutDuplicateDetection = 2;
-    private const int Lifetimes = 6;
-    private const int ByFamily = 26;
+    private const int LifetimesAttribute = 6;
+    private const int PerFamilyAttribute = 26;
     private const int PromoteSecondaries = 20;
 
     /// <summary>Builds a netlink request that adds a new address to the interface.</summary>
-    public byte[] BuildAddRequest(IPAddress address, int prefixLength) => Message(NewAddress, Netlink.Create | Netlink.Exclusive, address, prefixLength);
+    public byte[] BuildAddRequest(IPAddress address, int prefixLength) => BuildAddressMessage(NewAddress, Netlink.CreateFlag | Netlink.ExclusiveFlag, address, prefixLength);
 
     /// <summary>Builds a netlink request that gives an existing address the settings that <see cref="BuildAddRequest"/> uses.</summary>
-    public byte[] BuildUpdateRequest(IPAddress address, int prefixLength) => Message(NewAddress, Replace, address, prefixLength);
+    public byte[] BuildUpdateRequest(IPAddress address, int prefixLength) => BuildAddressMessage(NewAddress, ReplaceFlag, address, prefixLength);
 
     /// <summary>Builds a netlink request that removes an address from the interface.</summary>
-    public byte[] BuildRemoveRequest(IPAddress address, int prefixLength) => Message(DeleteAddress, 0, address, prefixLength);
+    public byte[] BuildRemoveRequest(IPAddress address, int prefixLength) => BuildAddressMessage(DeleteAddress, 0, address, prefixLength);
 
     /// <summary>Builds a netlink request that enables promote_secondaries. Without it, removing a subnet's primary address also removes its other addresses, so moving one virtual IP would delete another.</summary>
     /// <remarks>This is equivalent to setting <c>net.ipv4.conf.NAME.promote_secondaries</c>, but also works when /proc/sys is read-only.</remarks>
@@ -34,11 +34,11 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
         var header = new byte[16];
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(4), Index);
         byte[] on = [1, 0, 0, 0];
-        return Netlink.Message(ChangeLink, Netlink.Request | Netlink.Acknowledge, header,
-            Netlink.Attribute(ByFamily, Netlink.Attribute((int)AddressFamily.InterNetwork, Netlink.Attribute(1, Netlink.Attribute(PromoteSecondaries, on)))));
+        return Netlink.BuildMessage(ChangeLink, Netlink.RequestFlag | Netlink.AcknowledgeFlag, header,
+            Netlink.BuildAttribute(PerFamilyAttribute, Netlink.BuildAttribute((int)AddressFamily.InterNetwork, Netlink.BuildAttribute(1, Netlink.BuildAttribute(PromoteSecondaries, on)))));
     }
 
-    private byte[] Message(int type, int flags, IPAddress address, int prefixLength)
+    private byte[] BuildAddressMessage(int type, int flags, IPAddress address, int prefixLength)
     {
         var isIpv4 = address.AddressFamily is AddressFamily.InterNetwork;
         var header = new byte[8];
@@ -46,7 +46,7 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(4), Index);
         // The kernel prefers the newest IPv6 address as the source of outgoing connections, which would break on failover. So the preferred lifetime is 0 and the valid lifetime is infinite.
         byte[] lifetimes = [0, 0, 0, 0, 0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 0, 0, 0];
-        return Netlink.Message(type, Netlink.Request | Netlink.Acknowledge | flags, header,
-            [Netlink.Attribute(1, address.GetAddressBytes()), Netlink.Attribute(2, address.GetAddressBytes()), .. isIpv4 ? Array.Empty<byte[]>() : [Netlink.Attribute(Lifetimes, lifetimes)]]);
+        return Netlink.BuildMessage(type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, header,
+            [Netlink.BuildAttribute(1, address.GetAddressBytes()), Netlink.BuildAttribute(2, address.GetAddressBytes()), .. isIpv4 ? Array.Empty<byte[]>() : [Netlink.BuildAttribute(LifetimesAttribute, lifetimes)]]);
     }
 }

@@ -17,16 +17,16 @@ internal sealed class InterfaceMonitor
 
     private readonly Lock _gate = new();
     private readonly byte[] _message = new byte[MessageBytesMax];
-    private readonly List<Watch> _watches = [];
+    private readonly List<AddressWatch> _watches = [];
     private InterfaceTable _table = new();
-    private Socket? _notifications;
-    private Netlink? _kernel;
+    private Socket? _notificationSocket;
+    private Netlink? _netlink;
 
-    private sealed record Watch(int InterfaceIndex, IPAddress Address, TaskCompletionSource Lost);
+    private sealed record AddressWatch(int InterfaceIndex, IPAddress Address, TaskCompletionSource Lost);
 
     /// <summary>Returns the network interface with the given name.</summary>
     /// <exception cref="ResourceException">The interface does not exist.</exception>
-    public HostInterface GetByName(string name) => Query(table => table.Find(name)) ?? throw new ResourceException($"network interface {name} not found");
+    public HostInterface GetByName(string name) => Query(table => table.FindByName(name)) ?? throw new ResourceException($"network interface {name} not found");
 
     /// <summary>Returns the network interface through which this host routes to an address.</summary>
     /// <exception cref="ResourceException">There is no route to the address.</exception>
@@ -37,7 +37,7 @@ internal sealed class InterfaceMonitor
             using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             socket.Connect(address, DiscardPort);   // Connecting a UDP socket only selects a route. Nothing is sent.
             var localAddress = ((IPEndPoint)socket.LocalEndPoint!).Address;   // Connect has bound the socket.
-            if (FindOwner(localAddress) is { } nic) return nic;
+            if (FindInterfaceWithAddress(localAddress) is { } nic) return nic;
         }
         catch (SocketException)
         {
@@ -48,7 +48,7 @@ internal sealed class InterfaceMonitor
     }
 
     /// <summary>Returns the interface on which an address is configured, or null if there is none.</summary>
-    public HostInterface? FindOwner(IPAddress address) => Query(table => table.FindOwner(address));
+    public HostInterface? FindInterfaceWithAddress(IPAddress address) => Query(table => table.FindInterfaceWithAddress(address));
 
     /// <summary>Returns whether the interface is up and has a carrier (link).</summary>
     public bool HasCarrier(HostInterface nic) => Query(table => table.HasCarrier(nic.Index));
@@ -65,18 +65,18 @@ internal sealed class InterfaceMonitor
         Query(table => table.FindPrefixLength(nic.Index, address)) ?? throw new ResourceException($"{address} is not in any subnet of {nic.Name}; add a prefix length, for example {address}/24");
 
     /// <summary>Adds an address to an interface. Returns 0 or an errno.</summary>
-    public int Add(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic, address, nic.BuildAddRequest(address, prefixLength));
+    public int AddAddress(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic, address, nic.BuildAddRequest(address, prefixLength));
 
-    /// <summary>Updates an existing address to have the settings that <see cref="Add"/> would give it. Returns 0 or an errno.</summary>
-    public int Update(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic, address, nic.BuildUpdateRequest(address, prefixLength));
+    /// <summary>Updates an existing address to have the settings that <see cref="AddAddress"/> would give it. Returns 0 or an errno.</summary>
+    public int UpdateAddress(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic, address, nic.BuildUpdateRequest(address, prefixLength));
 
     /// <summary>Removes an address from an interface. Returns 0 or an errno.</summary>
-    public int Remove(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic.BuildRemoveRequest(address, prefixLength));
+    public int RemoveAddress(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic.BuildRemoveRequest(address, prefixLength));
 
     /// <summary>Completes when the interface loses the address or its carrier.</summary>
-    public Task WaitForLossAsync(HostInterface nic, IPAddress address, CancellationToken cancellationToken)
+    public Task WaitForAddressOrLinkLossAsync(HostInterface nic, IPAddress address, CancellationToken cancellationToken)
     {
-        var watch = new Watch(nic.Index, address, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var watch = new AddressWatch(nic.Index, address, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         lock (_gate)
         {
             ApplyNotifications();
@@ -87,7 +87,7 @@ internal sealed class InterfaceMonitor
         return WaitAsync(watch, cancellationToken);
     }
 
-    private async Task WaitAsync(Watch watch, CancellationToken cancellationToken)
+    private async Task WaitAsync(AddressWatch watch, CancellationToken cancellationToken)
     {
         try
         {
@@ -105,7 +105,7 @@ internal sealed class InterfaceMonitor
         return SendRequest(message);
     }
 
-    private bool IsLost(Watch watch) => !_table.HasCarrier(watch.InterfaceIndex) || !_table.HasAddress(watch.InterfaceIndex, watch.Address);
+    private bool IsLost(AddressWatch watch) => !_table.HasCarrier(watch.InterfaceIndex) || !_table.HasAddress(watch.InterfaceIndex, watch.Address);
 
     private static bool PromotesSecondaries(HostInterface nic)
     {
@@ -121,7 +121,7 @@ internal sealed class InterfaceMonitor
 
     private int SendRequest(byte[] message)
     {
-        lock (_gate) return (_kernel ??= new Netlink(Netlink.Route)).Exchange(message);
+        lock (_gate) return (_netlink ??= new Netlink(Netlink.RouteProtocol)).SendAndReceive(message);
     }
 
     private T Query<T>(Func<InterfaceTable, T> query)
@@ -136,19 +136,19 @@ internal sealed class InterfaceMonitor
     /// <summary>Applies pending netlink notifications. The kernel sends them before it acknowledges a change, so callers always see their own changes.</summary>
     private void ApplyNotifications()
     {
-        if (_notifications is null)
+        if (_notificationSocket is null)
         {
-            _notifications = Netlink.Open(Netlink.Route, LinkGroup | Ipv4AddressGroup | Ipv6AddressGroup);
+            _notificationSocket = Netlink.Open(Netlink.RouteProtocol, LinkGroup | Ipv4AddressGroup | Ipv6AddressGroup);
             new Thread(Run) { IsBackground = true, Name = "cards" }.Start();
         }
 
         var isChanged = false;
-        while (_notifications.Poll(0, SelectMode.SelectRead))
+        while (_notificationSocket.Poll(0, SelectMode.SelectRead))
         {
             isChanged = true;
             try
             {
-                _table.Read(_message.AsMemory(0, _notifications.Receive(_message)));
+                _table.ApplyMessages(_message.AsMemory(0, _notificationSocket.Receive(_message)));
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.NoBufferSpaceAvailable)
             {
@@ -157,7 +157,7 @@ internal sealed class InterfaceMonitor
         }
 
         if (_table.IsLoaded && !isChanged) return;
-        if (!_table.IsLoaded) _table = InterfaceTable.Load(_kernel ??= new Netlink(Netlink.Route));
+        if (!_table.IsLoaded) _table = InterfaceTable.Load(_netlink ??= new Netlink(Netlink.RouteProtocol));
         foreach (var watch in _watches.Where(IsLost)) watch.Lost.TrySetResult();
     }
 
@@ -165,7 +165,7 @@ internal sealed class InterfaceMonitor
     {
         for (var isLoaded = true; ; isLoaded = TryApplyNotifications())
         {
-            if (isLoaded) _notifications!.Poll(-1, SelectMode.SelectRead);   // The socket is opened before this thread starts.
+            if (isLoaded) _notificationSocket!.Poll(-1, SelectMode.SelectRead);   // The socket is opened before this thread starts.
             else Thread.Sleep(ReloadRetryMilliseconds);
         }
     }

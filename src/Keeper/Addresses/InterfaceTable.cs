@@ -16,7 +16,7 @@ internal sealed class InterfaceTable
     private const int GetAddress = 22;
     private const int LinkHeaderBytes = 16;
     private const int AddressHeaderBytes = 8;
-    private const uint Carrier = 0x10000;
+    private const uint CarrierFlag = 0x10000;
     private const int MacBytes = 6;
 
     private readonly Dictionary<int, (HostInterface Interface, bool HasCarrier)> _interfaces = [];
@@ -32,15 +32,15 @@ internal sealed class InterfaceTable
         // An interrupted dump is acceptable: changes made during it also arrive as notifications.
         foreach (var (requestType, header) in new[] { (GetLink, LinkHeaderBytes), (GetAddress, AddressHeaderBytes) })
         {
-            if (kernel.Exchange(table.Read, Netlink.Message(requestType, Netlink.Request | Netlink.Dump, new byte[header])) is not (0 or Libc.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Libc.Describe(errno)}");
+            if (kernel.SendAndReceive(table.ApplyMessage, Netlink.BuildMessage(requestType, Netlink.RequestFlag | Netlink.DumpFlag, new byte[header])) is not (0 or Libc.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Libc.Describe(errno)}");
         }
 
         return table;
     }
 
-    public HostInterface? Find(string name) => _interfaces.Values.FirstOrDefault(each => each.Interface.Name == name).Interface;
+    public HostInterface? FindByName(string name) => _interfaces.Values.FirstOrDefault(each => each.Interface.Name == name).Interface;
 
-    public HostInterface? FindOwner(IPAddress address) => _addresses.TryGetValue(WithoutScope(address), out var owners) && _interfaces.TryGetValue(owners[0].Interface, out var known) ? known.Interface : null;
+    public HostInterface? FindInterfaceWithAddress(IPAddress address) => _addresses.TryGetValue(WithoutScope(address), out var owners) && _interfaces.TryGetValue(owners[0].Interface, out var known) ? known.Interface : null;
 
     public bool HasCarrier(int nic) => _interfaces.TryGetValue(nic, out var known) && known.HasCarrier;
 
@@ -67,52 +67,52 @@ internal sealed class InterfaceTable
     }
 
     /// <summary>Applies all netlink messages in one datagram.</summary>
-    public void Read(ReadOnlyMemory<byte> messages)
+    public void ApplyMessages(ReadOnlyMemory<byte> messages)
     {
-        foreach (var (type, _, _, body) in Netlink.Messages(messages)) Read(type, body);
+        foreach (var (type, _, _, body) in Netlink.Messages(messages)) ApplyMessage(type, body);
     }
 
-    private void Read(int type, ReadOnlyMemory<byte> body)
+    private void ApplyMessage(int type, ReadOnlyMemory<byte> body)
     {
-        if (type is NewLink or DeleteLink) ReadLink(type, body);
-        else if (type is NewAddress or DeleteAddress) ReadAddress(type, body);
+        if (type is NewLink or DeleteLink) ApplyLinkMessage(type, body);
+        else if (type is NewAddress or DeleteAddress) ApplyAddressMessage(type, body);
     }
 
-    private void ReadLink(int type, ReadOnlyMemory<byte> body)
+    private void ApplyLinkMessage(int type, ReadOnlyMemory<byte> body)
     {
         if (body.Span[0] != 0) return;   // Ignore bridge port notifications: the port still exists as an interface.
         var index = BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]);
         if (type == DeleteLink)
         {
             _interfaces.Remove(index);
-            foreach (var address in _addresses.Keys.ToList()) RemoveOwners(address, owner => owner.Interface == index);
+            foreach (var address in _addresses.Keys.ToList()) RemoveAddressEntries(address, owner => owner.Interface == index);
             return;
         }
 
         var (name, mac) = ("", Array.Empty<byte>());
-        foreach (var (attribute, value) in Netlink.Attributes(body[LinkHeaderBytes..]))
+        foreach (var (attribute, value) in Netlink.ParseAttributes(body[LinkHeaderBytes..]))
         {
             if (attribute == 1 && value.Length == MacBytes) mac = value.ToArray();
             else if (attribute == 3) name = Encoding.UTF8.GetString(value.Span).TrimEnd('\0');
         }
 
-        _interfaces[index] = (new HostInterface(name, index, mac), (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & Carrier) != 0);
+        _interfaces[index] = (new HostInterface(name, index, mac), (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & CarrierFlag) != 0);
     }
 
-    private void ReadAddress(int type, ReadOnlyMemory<byte> body)
+    private void ApplyAddressMessage(int type, ReadOnlyMemory<byte> body)
     {
-        var attributes = Netlink.Attributes(body[AddressHeaderBytes..]).ToLookup(static attribute => attribute.Type, static attribute => attribute.Value);
+        var attributes = Netlink.ParseAttributes(body[AddressHeaderBytes..]).ToLookup(static attribute => attribute.Type, static attribute => attribute.Value);
         // On a point-to-point link, IFA_LOCAL (2) is the local address and IFA_ADDRESS (1) is the peer's.
         if ((attributes[2].Any() ? attributes[2] : attributes[1]).FirstOrDefault() is not { Length: > 0 } bytes) return;
         var address = new IPAddress(bytes.Span);
         var owner = (Interface: BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]), PrefixLength: (int)body.Span[1]);
-        RemoveOwners(address, each => each == owner);
+        RemoveAddressEntries(address, each => each == owner);
         if (type == DeleteAddress) return;
         if (_addresses.TryGetValue(address, out var owners)) owners.Add(owner);
         else _addresses[address] = [owner];
     }
 
-    private void RemoveOwners(IPAddress address, Predicate<(int Interface, int PrefixLength)> condition)
+    private void RemoveAddressEntries(IPAddress address, Predicate<(int Interface, int PrefixLength)> condition)
     {
         if (_addresses.TryGetValue(address, out var owners) && owners.RemoveAll(condition) > 0 && owners.Count == 0) _addresses.Remove(address);
     }

@@ -9,22 +9,22 @@ namespace Membership.Keeper.Addresses;
 internal sealed class NeighbourChannel : IDisposable
 {
     /// <summary>The maximum number of queued claims. On overflow the oldest is dropped.</summary>
-    private const int ClaimsMax = 8;
+    private const int QueuedClaimsMax = 8;
 
-    private readonly SegmentListenerPool _segments;
-    private readonly SegmentListener _segment;
+    private readonly NeighbourListenerPool _listenerPool;
+    private readonly NeighbourListener _listener;
     private readonly byte[] _address;
     private readonly NeighbourMessages _messages;
-    private readonly Channel<string> _claims = Channel.CreateBounded<string>(new BoundedChannelOptions(ClaimsMax) { FullMode = BoundedChannelFullMode.DropOldest });
+    private readonly Channel<string> _claims = Channel.CreateBounded<string>(new BoundedChannelOptions(QueuedClaimsMax) { FullMode = BoundedChannelFullMode.DropOldest });
 
     /// <param name="segments">The keeper's shared listeners, one per interface and address family.</param>
     /// <param name="nic">The interface, which must have a MAC address.</param>
     /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
-    public NeighbourChannel(SegmentListenerPool segments, HostInterface nic, IPAddress address)
+    public NeighbourChannel(NeighbourListenerPool segments, HostInterface nic, IPAddress address)
     {
-        (_segments, Interface, SegmentKey) = (segments, nic, (nic.Index, address.AddressFamily));
+        (_listenerPool, Interface, SegmentKey) = (segments, nic, (nic.Index, address.AddressFamily));
         (_address, _messages) = (address.GetAddressBytes(), new NeighbourMessages(nic.Mac, address));
-        _segment = segments.Subscribe(this);
+        _listener = segments.Subscribe(this);
     }
 
     public HostInterface Interface { get; }
@@ -49,28 +49,28 @@ internal sealed class NeighbourChannel : IDisposable
     public (int InterfaceIndex, AddressFamily Family) SegmentKey { get; }
 
     /// <summary>The last four bytes of the address, which the kernel's socket filter matches.</summary>
-    public uint FilterValue => BinaryPrimitives.ReadUInt32BigEndian(_address.AsSpan(^sizeof(uint)));
+    public uint SocketFilterValue => BinaryPrimitives.ReadUInt32BigEndian(_address.AsSpan(^sizeof(uint)));
 
     public bool MatchesAddress(ReadOnlySpan<byte> address) => address.SequenceEqual(_address);
 
     /// <summary>Sends a probe to all hosts on the link, asking which one has the address.</summary>
-    public void SendProbe() => _segment.SendFrame(_messages.BuildProbe());
+    public void SendProbe() => _listener.SendFrame(_messages.BuildProbe());
 
-    /// <summary>Probes whether one host still has the address. The host is identified by a MAC address from <see cref="NextClaimantAsync"/>.</summary>
-    public void SendProbe(string claimant) => _segment.SendFrame(_messages.BuildProbe(Convert.FromHexString(claimant.Replace(":", "", StringComparison.Ordinal))));
+    /// <summary>Probes whether one host still has the address. The host is identified by a MAC address from <see cref="WaitForConflictingMacAsync"/>.</summary>
+    public void SendProbe(string claimant) => _listener.SendFrame(_messages.BuildProbe(Convert.FromHexString(claimant.Replace(":", "", StringComparison.Ordinal))));
 
     /// <summary>Announces that this host has the address, by gratuitous ARP or an unsolicited neighbour advertisement.</summary>
-    public void Announce()
+    public void AnnounceAddress()
     {
-        if (SegmentKey.Family is AddressFamily.InterNetwork) _segment.SendFrame(_messages.BuildGratuitousArp());
-        else _segment.SendPacket(_messages.BuildAdvertisement(IsRouter), NeighbourMessages.AllNodes);
+        if (SegmentKey.Family is AddressFamily.InterNetwork) _listener.SendFrame(_messages.BuildGratuitousArp());
+        else _listener.SendIpv6Multicast(_messages.BuildAdvertisement(IsRouter), NeighbourMessages.AllNodesMulticast);
     }
 
     /// <summary>Returns the MAC address of the last other host that claimed the address since the previous call, or null if none did.</summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
-    public string? TakeClaimant()
+    public string? TakeConflictingMac()
     {
-        _segment.DispatchPending();
+        _listener.DispatchPendingFrames();
         string? last = null;
         while (_claims.Reader.TryRead(out var claimant)) last = claimant;
         return last;
@@ -78,22 +78,22 @@ internal sealed class NeighbourChannel : IDisposable
 
     /// <summary>Waits until another host claims the address, and returns its MAC address.</summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
-    public async Task<string> NextClaimantAsync(CancellationToken cancellationToken)
+    public async Task<string> WaitForConflictingMacAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             await _claims.Reader.WaitToReadAsync(cancellationToken);   // Throws the exception that the channel was completed with.
-            if (TakeClaimant() is { } claimant) return claimant;
+            if (TakeConflictingMac() is { } claimant) return claimant;
         }
     }
 
     /// <summary>Records that another host claims the address.</summary>
     /// <param name="mac">The MAC address of the claiming host.</param>
-    public void RecordClaim(ReadOnlySpan<byte> mac) =>
+    public void RecordAddressConflict(ReadOnlySpan<byte> mac) =>
         _claims.Writer.TryWrite(string.Join(':', Convert.ToHexStringLower(mac).Chunk(2).Select(static pair => new string(pair))));
 
     /// <summary>Fails current and future waits for claims, because the listening socket has failed.</summary>
-    public void Fail(ResourceException reason) => _claims.Writer.TryComplete(reason);
+    public void MarkFailed(ResourceException reason) => _claims.Writer.TryComplete(reason);
 
-    public void Dispose() => _segments.Unsubscribe(this);
+    public void Dispose() => _listenerPool.Unsubscribe(this);
 }

@@ -10,21 +10,21 @@ namespace Membership.Keeper.Addresses;
 internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
 {
     /// <summary>The EtherType of ARP.</summary>
-    public const ushort Arp = 0x0806;
+    public const ushort ArpEtherType = 0x0806;
 
     /// <summary>The EtherType of IPv6.</summary>
-    public const ushort Ipv6 = 0x86DD;
+    public const ushort Ipv6EtherType = 0x86DD;
 
     /// <summary>The IP protocol number of ICMPv6, which carries neighbour discovery.</summary>
     public const byte Icmpv6Protocol = 58;
 
     /// <summary>The ICMPv6 type of a neighbour advertisement.</summary>
-    public const byte Advertisement = 136;
+    public const byte AdvertisementType = 136;
 
     /// <summary>The hop limit of every valid neighbour discovery message.</summary>
     public const byte LinkLocalHopLimit = 255;   // A router would have decremented it.
 
-    private const byte Solicitation = 135;
+    private const byte SolicitationType = 135;
     private const byte OverrideFlag = 0x20;
     private const byte RouterFlag = 0x80;
     private const int MacBytes = 6;
@@ -32,9 +32,9 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
     private static readonly byte[] BroadcastMac = [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF];
 
     /// <summary>The IPv6 all-nodes multicast address.</summary>
-    public static IPAddress AllNodes { get; } = IPAddress.Parse("ff02::1");
+    public static IPAddress AllNodesMulticast { get; } = IPAddress.Parse("ff02::1");
 
-    private static readonly byte[] SolicitedNodes = IPAddress.Parse("ff02::1:ff00:0").GetAddressBytes();
+    private static readonly byte[] SolicitedNodePrefix = IPAddress.Parse("ff02::1:ff00:0").GetAddressBytes();
 
     private readonly byte[] _address = address.GetAddressBytes();
 
@@ -44,38 +44,38 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
     /// <param name="targetMac">The MAC address of the only host to query, or null to query all hosts.</param>
     public byte[] BuildProbe(byte[]? targetMac = null)
     {
-        if (IsIpv4) return ArpRequest(targetMac ?? BroadcastMac, IPAddress.Any.GetAddressBytes());
-        byte[] group = [.. SolicitedNodes[..13], .. _address[13..]];
+        if (IsIpv4) return BuildArpRequest(targetMac ?? BroadcastMac, IPAddress.Any.GetAddressBytes());
+        byte[] group = [.. SolicitedNodePrefix[..13], .. _address[13..]];
         // Use a real source address, unlike duplicate address detection. A DAD reply is multicast, and clients would switch to the replying host.
-        var packet = Packet(LinkLocalAddress, targetMac is null ? group : _address, [Solicitation, 0, 0, 0, 0, 0, 0, 0, .. _address, 1, 1, .. mac]);
-        return [.. targetMac ?? [0x33, 0x33, .. group[12..]], .. mac, Ipv6 >> 8, Ipv6 & 0xFF, .. packet];
+        var packet = BuildIpv6Packet(LinkLocalAddress, targetMac is null ? group : _address, [SolicitationType, 0, 0, 0, 0, 0, 0, 0, .. _address, 1, 1, .. mac]);
+        return [.. targetMac ?? [0x33, 0x33, .. group[12..]], .. mac, Ipv6EtherType >> 8, Ipv6EtherType & 0xFF, .. packet];
     }
 
     /// <summary>Builds a gratuitous ARP frame that announces the IPv4 address.</summary>
-    public byte[] BuildGratuitousArp() => ArpRequest(BroadcastMac, _address);
+    public byte[] BuildGratuitousArp() => BuildArpRequest(BroadcastMac, _address);
 
     /// <summary>Builds an unsolicited neighbour advertisement that announces the IPv6 address.</summary>
     /// <param name="isRouter">Whether this host forwards packets. If the flag is clear, neighbours remove the host from their router lists.</param>
     public byte[] BuildAdvertisement(bool isRouter) =>
-        Packet(_address, AllNodes.GetAddressBytes(), [Advertisement, 0, 0, 0, (byte)(OverrideFlag | (isRouter ? RouterFlag : 0)), 0, 0, 0, .. _address, 2, 1, .. mac]);
+        BuildIpv6Packet(_address, AllNodesMulticast.GetAddressBytes(), [AdvertisementType, 0, 0, 0, (byte)(OverrideFlag | (isRouter ? RouterFlag : 0)), 0, 0, 0, .. _address, 2, 1, .. mac]);
 
     /// <summary>The link-local address derived from the interface's MAC address. It need not be configured, because the reply is sent to the MAC address.</summary>
     private byte[] LinkLocalAddress => [0xFE, 0x80, 0, 0, 0, 0, 0, 0, (byte)(mac[0] ^ 2), .. mac[1..3], 0xFF, 0xFE, .. mac[3..]];
 
-    private byte[] ArpRequest(byte[] to, byte[] sender)
+    private byte[] BuildArpRequest(byte[] to, byte[] sender)
     {
         byte[] request = [0, 1, 8, 0, MacBytes, 4, 0, 1];   // ARP header: Ethernet, IPv4, both address lengths, operation "request".
-        return [.. to, .. mac, Arp >> 8, Arp & 0xFF, .. request, .. mac, .. sender, .. new byte[MacBytes], .. _address];
+        return [.. to, .. mac, ArpEtherType >> 8, ArpEtherType & 0xFF, .. request, .. mac, .. sender, .. new byte[MacBytes], .. _address];
     }
 
-    private static byte[] Packet(byte[] sender, byte[] receiver, byte[] message)
+    private static byte[] BuildIpv6Packet(byte[] sender, byte[] receiver, byte[] message)
     {
-        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), Checksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6Protocol, .. message]));
+        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), ComputeChecksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6Protocol, .. message]));
         return [0x60, 0, 0, 0, 0, (byte)message.Length, Icmpv6Protocol, LinkLocalHopLimit, .. sender, .. receiver, .. message];
     }
 
     /// <summary>Computes the Internet checksum (RFC 1071), folding in carries until none remain.</summary>
-    private static ushort Checksum(ReadOnlySpan<byte> summed)
+    private static ushort ComputeChecksum(ReadOnlySpan<byte> summed)
     {
         var sum = 0;
         for (var i = 0; i < summed.Length; i += 2) sum += BinaryPrimitives.ReadUInt16BigEndian(summed[i..]);

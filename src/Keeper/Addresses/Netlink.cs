@@ -8,15 +8,15 @@ namespace Membership.Keeper.Addresses;
 /// <remarks>Reuse the instance for frequent requests: closing a netfilter socket can block until the kernel has synchronized all CPUs.</remarks>
 internal sealed class Netlink(int protocol) : IDisposable
 {
-    public const int Route = 0;
-    public const int Netfilter = 12;
+    public const int RouteProtocol = 0;
+    public const int NetfilterProtocol = 12;
 
-    public const int Request = 1;
-    public const int Acknowledge = 4;
-    public const int Exclusive = 0x200;
-    public const int Create = 0x400;
-    public const int Append = 0x800;
-    public const int Dump = 0x300;
+    public const int RequestFlag = 1;
+    public const int AcknowledgeFlag = 4;
+    public const int ExclusiveFlag = 0x200;
+    public const int CreateFlag = 0x400;
+    public const int AppendFlag = 0x800;
+    public const int DumpFlag = 0x300;
 
     /// <summary>The size of the netlink message header, which precedes the subsystem's own header.</summary>
     public const int HeaderBytes = 16;
@@ -33,7 +33,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     private int _sequence;
 
     /// <summary>Builds a message from a netlink header, the subsystem's header and attributes.</summary>
-    public static byte[] Message(int type, int flags, byte[] header, params ReadOnlySpan<byte[]> attributes)
+    public static byte[] BuildMessage(int type, int flags, byte[] header, params ReadOnlySpan<byte[]> attributes)
     {
         byte[] body = [.. header, .. Concatenate(attributes)];
         var message = new byte[HeaderBytes + body.Length];
@@ -45,7 +45,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     }
 
     /// <summary>Builds an attribute, padded to a multiple of four bytes.</summary>
-    public static byte[] Attribute(int type, params ReadOnlySpan<byte[]> contents)
+    public static byte[] BuildAttribute(int type, params ReadOnlySpan<byte[]> contents)
     {
         var content = Concatenate(contents);
         var attribute = new byte[(4 + content.Length + 3) & ~3];
@@ -56,7 +56,7 @@ internal sealed class Netlink(int protocol) : IDisposable
     }
 
     /// <summary>Parses the attributes of a message or nested attribute, masking out the flag bits in their types.</summary>
-    public static IEnumerable<(int Type, ReadOnlyMemory<byte> Value)> Attributes(ReadOnlyMemory<byte> all)
+    public static IEnumerable<(int Type, ReadOnlyMemory<byte> Value)> ParseAttributes(ReadOnlyMemory<byte> all)
     {
         while (all.Length >= 4 && BinaryPrimitives.ReadUInt16LittleEndian(all.Span) is >= 4 and var length && length <= all.Length)
         {
@@ -76,17 +76,17 @@ internal sealed class Netlink(int protocol) : IDisposable
     }
 
     /// <summary>Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Libc.Eintr"/> means that a dump may be incomplete because of a concurrent change.</summary>
-    public int Exchange(params ReadOnlySpan<byte[]> messages) => Exchange(static (_, _) => { }, messages);
+    public int SendAndReceive(params ReadOnlySpan<byte[]> messages) => SendAndReceive(static (_, _) => { }, messages);
 
     /// <param name="onResponse">Called with the type and body of each response that carries data.</param>
-    /// <inheritdoc cref="Exchange(ReadOnlySpan{byte[]})"/>
-    public int Exchange(Action<int, ReadOnlyMemory<byte>> onResponse, params ReadOnlySpan<byte[]> messages)
+    /// <inheritdoc cref="SendAndReceive(ReadOnlySpan{byte[]})"/>
+    public int SendAndReceive(Action<int, ReadOnlyMemory<byte>> onResponse, params ReadOnlySpan<byte[]> messages)
     {
         var (pending, isInterrupted) = (0, false);
         _sequence++;   // A new sequence number filters out late responses to an earlier, failed exchange.
         foreach (var message in messages)
         {
-            pending += (message[FlagsOffset] & Acknowledge) == 0 && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & Dump) != Dump ? 0 : 1;
+            pending += (message[FlagsOffset] & AcknowledgeFlag) == 0 && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & DumpFlag) != DumpFlag ? 0 : 1;
             BinaryPrimitives.WriteInt32LittleEndian(message.AsSpan(SequenceOffset), _sequence);
         }
 

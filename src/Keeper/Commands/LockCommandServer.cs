@@ -13,19 +13,19 @@ internal sealed class LockCommandServer(Socket listener, KeeperLog log)
 
     private static readonly TimeSpan AcceptRetryInterval = TimeSpan.FromSeconds(1);
 
-    private int _commands;
+    private int _commandCount;
 
     /// <summary>Starts accepting connections on a background thread.</summary>
-    public void Start() => new Thread(Accept) { IsBackground = true, Name = "commands" }.Start();
+    public void Start() => new Thread(RunAcceptLoop) { IsBackground = true, Name = "commands" }.Start();
 
-    private void Accept()
+    private void RunAcceptLoop()
     {
         while (true)
         {
             try
             {
                 var socket = listener.Accept();
-                if (Interlocked.Increment(ref _commands) <= CommandsMax) new Thread(() => Serve(socket), StackBytes) { IsBackground = true, Name = "command" }.Start();
+                if (Interlocked.Increment(ref _commandCount) <= CommandsMax) new Thread(() => SuperviseCommand(socket), StackBytes) { IsBackground = true, Name = "command" }.Start();
                 else CloseConnection(socket);
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.Interrupted)
@@ -41,12 +41,12 @@ internal sealed class LockCommandServer(Socket listener, KeeperLog log)
     }
 
     /// <summary>Supervises one command on its own thread, because a descriptor passed by a user could block the thread that uses it.</summary>
-    private void Serve(Socket socket)
+    private void SuperviseCommand(Socket socket)
     {
         try
         {
-            using var command = WatchedCommand.Receive(socket);
-            command?.Watch(log);
+            using var command = SupervisedLockCommand.ReceiveRegistration(socket);
+            command?.WaitAndKill(log);
         }
         finally
         {
@@ -57,6 +57,6 @@ internal sealed class LockCommandServer(Socket listener, KeeperLog log)
     private void CloseConnection(Socket socket)
     {
         socket.Dispose();
-        Interlocked.Decrement(ref _commands);
+        Interlocked.Decrement(ref _commandCount);
     }
 }

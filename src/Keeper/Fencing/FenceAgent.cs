@@ -5,8 +5,8 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Fencing;
 
 /// <summary>Controls one fence device during one fencing operation through its agent, a program that reads NAME=VALUE lines like the ClusterLabs fence agents.</summary>
-/// <param name="deadline">The deadline for this device, on the <see cref="LeasePage.Now"/> clock.</param>
-internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentProcesses processes)
+/// <param name="deadline">The deadline for this device, on the <see cref="LeasePage.MonotonicNowNs"/> clock.</param>
+internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAgentProcesses processes)
 {
     /// <summary>The exit code with which a status query reports that the power is off.</summary>
     private const int OffExitCode = 2;
@@ -23,18 +23,18 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
     /// <summary>The delay before a failed status query is retried. The device may have been busy with another session.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
-    private readonly string _name = Describe(device);
+    private readonly string _name = FormatDeviceName(device);
     private TimeSpan _lastQueryDuration;
     private string? _switchOutcome;   // The outcome of the on or off action, for messages.
 
     /// <summary>The network address of the device. Several outlets may share it.</summary>
-    public string Address => device.Parameters.GetValueOrDefault("ip") ?? device.Parameters.GetValueOrDefault("ipaddr") ?? "";
+    public string DeviceAddress => device.Parameters.GetValueOrDefault("ip") ?? device.Parameters.GetValueOrDefault("ipaddr") ?? "";
 
     /// <summary>The power state from the latest status query.</summary>
-    public PowerState State { get; private set; }
+    public PowerState LastPowerState { get; private set; }
 
     /// <summary>A description of the latest result for the operator. Empty until the first query has finished.</summary>
-    public string Report { get; private set; } = "";
+    public string ResultDescription { get; private set; } = "";
 
     /// <summary>Queries the power state, retrying once if the query fails.</summary>
     public async Task QueryStatusAsync()
@@ -48,14 +48,14 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
     /// <remarks>
     /// Some agents hang after switching the power. If the agent is still running when time gets short, the status is queried concurrently. The agent is killed early only if that query confirms the new state, because killing it before it has switched would achieve nothing.
     /// </remarks>
-    public async Task SwitchAsync(bool on)
+    public async Task SwitchPowerAsync(bool on)
     {
         using var confirmed = new CancellationTokenSource();
         var switching = RunSwitchAsync(on ? "on" : "off", confirmed.Token);
-        if (await Task.WhenAny(switching, Task.Delay(TimeBeforeConfirmation(Remaining))) != switching)
+        if (await Task.WhenAny(switching, Task.Delay(TimeBeforeConfirmation(TimeUntilDeadline))) != switching)
         {
             _ = await QueryOnceNeedsRetryAsync();
-            if (State == (on ? PowerState.On : PowerState.Off)) await confirmed.CancelAsync();
+            if (LastPowerState == (on ? PowerState.On : PowerState.Off)) await confirmed.CancelAsync();
         }
 
         await switching;
@@ -66,7 +66,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
         try
         {
             _switchOutcome = $"action {action} had not returned yet";
-            var (exitStatus, output) = await RunAsync(action, Remaining, confirmed);
+            var (exitStatus, output) = await RunAsync(action, TimeUntilDeadline, confirmed);
             if (!confirmed.IsCancellationRequested) _switchOutcome = $"action {action} {DescribeOutcome(exitStatus, output)}";
         }
         catch (ResourceException e)
@@ -78,41 +78,41 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
     /// <summary>Runs one status query. Returns true if the query was inconclusive and a retry might succeed.</summary>
     private async Task<bool> QueryOnceNeedsRetryAsync()
     {
-        State = PowerState.Unknown;
+        LastPowerState = PowerState.Unknown;
         try
         {
             var started = TimeProvider.System.GetTimestamp();
-            var (exitStatus, output) = await RunAsync("status", Remaining);
+            var (exitStatus, output) = await RunAsync("status", TimeUntilDeadline);
             _lastQueryDuration = TimeProvider.System.GetElapsedTime(started);
             if (processes.IsAborted) return false;   // The agent was killed because the operation was aborted.
             // Exit code 2 alone does not prove "off": a broken script, or one whose interpreter files are missing, also exits with 2.
-            State = exitStatus?.ExitCode == OffExitCode && output.ReportsOff ? PowerState.Off
+            LastPowerState = exitStatus?.ExitCode == OffExitCode && output.ReportsPowerOff ? PowerState.Off
                 : exitStatus is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
-            SetReport(DescribeStatus(exitStatus, output));
-            return State == PowerState.Unknown && exitStatus is not null;
+            SetResultDescription(DescribeStatus(exitStatus, output));
+            return LastPowerState == PowerState.Unknown && exitStatus is not null;
         }
         catch (ResourceException e)
         {
-            SetReport($"cannot be queried: {e.Message}");
+            SetResultDescription($"cannot be queried: {e.Message}");
             return false;
         }
     }
 
-    private void SetReport(string text) => Report = $"{_name} {text}{(_switchOutcome is null ? "" : $" ({_switchOutcome})")}";
+    private void SetResultDescription(string text) => ResultDescription = $"{_name} {text}{(_switchOutcome is null ? "" : $" ({_switchOutcome})")}";
 
     /// <summary>Describes a status result. It also flags an agent that violates the fence agent interface, so that a device test reveals this while the node is still on.</summary>
-    private string DescribeStatus(ExitStatus? exitStatus, AgentOutput output) => State switch
+    private string DescribeStatus(ExitStatus? exitStatus, FenceAgentOutput output) => LastPowerState switch
     {
         PowerState.Off => "reports power off",
-        PowerState.On when output.ReportsOn => "reports power on",
-        PowerState.On when output.ReportsOff => $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffExitCode}",
+        PowerState.On when output.ReportsPowerOn => "reports power on",
+        PowerState.On when output.ReportsPowerOff => $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffExitCode}",
         PowerState.On =>
             $"reports power on but did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffExitCode}",
         _ when exitStatus?.ExitCode == OffExitCode => $"did not print the required line \"Status: OFF\": the status query {DescribeOutcome(exitStatus, output)}",
         _ => $"did not report the power state: the status query {DescribeOutcome(exitStatus, output)}",
     };
 
-    private string DescribeOutcome(ExitStatus? exitStatus, AgentOutput output) =>
+    private string DescribeOutcome(ExitStatus? exitStatus, FenceAgentOutput output) =>
         $"{exitStatus?.ToString() ?? TimeoutMessage}{(output.LastLine.Length > 0 ? $" and printed: {output.LastLine}" : "")}";
 
     private string TimeoutMessage
@@ -126,22 +126,22 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
         }
     }
 
-    private TimeSpan Remaining => TimeSpan.FromMicroseconds(Math.Max(0, deadline - LeasePage.Now) / 1000);
+    private TimeSpan TimeUntilDeadline => TimeSpan.FromMicroseconds(Math.Max(0, deadline - LeasePage.MonotonicNowNs) / 1000);
 
     /// <summary>Returns how long to wait for the switch before querying the status. It reserves the time that this device needs for a query: between a quarter and half of the remaining time.</summary>
     private TimeSpan TimeBeforeConfirmation(TimeSpan remaining) =>
         remaining - new TimeSpan(Math.Clamp((_lastQueryDuration * 1.5).Ticks, remaining.Ticks / 4, remaining.Ticks / 2));
 
-    private async Task<(ExitStatus? How, AgentOutput Output)> RunAsync(string action, TimeSpan limit, CancellationToken stop = default)
+    private async Task<(ExitStatus? How, FenceAgentOutput Output)> RunAsync(string action, TimeSpan limit, CancellationToken stop = default)
     {
         if (device.Refusal is { } refusal) throw new ResourceException(refusal);
         var secrets = ReadSecretFiles();
         var program = FindProgram();
         if (limit <= TimeSpan.Zero) throw new ResourceException($"the operation {TimeoutMessage}");
         var parameters = device.Parameters.Where(each => action != "status" || device.NotForStatus?.Contains(each.Key) != true);
-        var (exitStatus, text) = await processes.RunAsync(program, FormatInput(action, parameters.Concat(secrets)), limit, stop);
+        var (exitStatus, text) = await processes.RunAgentAsync(program, FormatInput(action, parameters.Concat(secrets)), limit, stop);
         var inline = device.Parameters.Where(each => device.SecretParameters?.Contains(each.Key) == true);
-        return (exitStatus, AgentOutput.Parse(text, secrets.Concat(inline).Select(static each => each.Value)));
+        return (exitStatus, FenceAgentOutput.Parse(text, secrets.Concat(inline).Select(static each => each.Value)));
     }
 
     private Dictionary<string, string> ReadSecretFiles()
@@ -157,7 +157,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
         var lines = new StringBuilder();
         foreach (var (name, value) in parameters)
         {
-            if (name.Length == 0 || name.Any(static character => !char.IsAsciiLetterOrDigit(character) && character is not ('_' or '-' or '.')) || value.Any(char.IsControl)) throw new ResourceException($"invalid fence agent parameter {OneLine.Sanitize(name)}: a name may contain only letters, digits, '_', '-' and '.', and a value must be a single line");
+            if (name.Length == 0 || name.Any(static character => !char.IsAsciiLetterOrDigit(character) && character is not ('_' or '-' or '.')) || value.Any(char.IsControl)) throw new ResourceException($"invalid fence agent parameter {SingleLineText.Sanitize(name)}: a name may contain only letters, digits, '_', '-' and '.', and a value must be a single line");
             lines.Append(name).Append('=').Append(QuoteIfNeeded(value)).Append('\n');
         }
 
@@ -177,9 +177,9 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, AgentPro
     }
 
     /// <summary>Formats a device name for messages, for example <c>fence_apc (ip 10.0.9.1, plug 3)</c>.</summary>
-    private static string Describe(FenceDeviceSpec device)
+    private static string FormatDeviceName(FenceDeviceSpec device)
     {
-        var identifiers = IdentifyingParameters.Where(device.Parameters.ContainsKey).Select(name => $"{name} {OneLine.Sanitize(device.Parameters[name], 60)}").ToList();
+        var identifiers = IdentifyingParameters.Where(device.Parameters.ContainsKey).Select(name => $"{name} {SingleLineText.Sanitize(device.Parameters[name], 60)}").ToList();
         var agent = Path.GetFileName(device.Agent);
         return identifiers.Count == 0 ? agent : $"{agent} ({string.Join(", ", identifiers)})";
     }

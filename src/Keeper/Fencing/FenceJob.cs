@@ -5,9 +5,9 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Fencing;
 
 /// <summary>The operator messages for an aborted fencing operation. There are two, because only the operation knows whether it had already contacted a device.</summary>
-internal sealed record AbortReason(string BeforeStart, string AfterStart)
+internal sealed record FenceAbortReason(string MessageBeforeStart, string MessageAfterStart)
 {
-    public AbortReason(string reason)
+    public FenceAbortReason(string reason)
         : this(reason, reason)
     {
     }
@@ -20,9 +20,9 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     /// <summary>How long an urgent status query waits for the other fencing levels after one level has reported "on".</summary>
     private static readonly TimeSpan OtherLevelsWaitMax = TimeSpan.FromSeconds(2);
 
-    private readonly TaskCompletionSource<AbortReason> _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<FenceAbortReason> _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile AgentProcesses? _processes;
+    private volatile FenceAgentProcesses? _processes;
 
     public KeeperCommand.Fence Command => command;
 
@@ -32,7 +32,7 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     public Task Completion => _ended.Task;
 
     /// <summary>Aborts the operation immediately, at any stage. Thread-safe and non-blocking.</summary>
-    public void Abort(AbortReason reason)
+    public void Abort(FenceAbortReason reason)
     {
         _aborted.TrySetResult(reason);
         Interlocked.MemoryBarrier();   // Either this method sees the agent processes, or RunAsync sees the abort.
@@ -46,15 +46,15 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     {
         try
         {
-            var remaining = TimeSpan.FromMicroseconds((command.Until - LeasePage.Now) / 1000);
+            var remaining = TimeSpan.FromMicroseconds((command.Until - LeasePage.MonotonicNowNs) / 1000);
             if (remaining <= TimeSpan.Zero) return UnknownResult("no action was taken: the keeper was frozen and received the fencing request after its deadline");
             if (await Task.WhenAny(earlier, _aborted.Task, Task.Delay(remaining)) != earlier && !_aborted.Task.IsCompleted) return UnknownResult("no action was taken: the request timed out waiting for an earlier fencing operation for this node");
-            var processes = new AgentProcesses(directory, operationId, children);
+            var processes = new FenceAgentProcesses(directory, operationId, children);
             _processes = processes;
             Interlocked.MemoryBarrier();
             try
             {
-                return _aborted.Task.IsCompleted ? UnknownResult((await _aborted.Task).BeforeStart) : await ExecuteAsync(processes);
+                return _aborted.Task.IsCompleted ? UnknownResult((await _aborted.Task).MessageBeforeStart) : await ExecuteAsync(processes);
             }
             finally
             {
@@ -69,12 +69,12 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
 
     private KeeperEvent.FenceResult UnknownResult(string reason) => new(command.Number, PowerState.Unknown, reason);
 
-    private async Task<KeeperEvent.FenceResult> ExecuteAsync(AgentProcesses processes)
+    private async Task<KeeperEvent.FenceResult> ExecuteAsync(FenceAgentProcesses processes)
     {
         List<FenceAgent> agents = [];
         Task<PowerState> RunLevel(IReadOnlyList<FenceDeviceSpec> level)
         {
-            var now = LeasePage.Now;
+            var now = LeasePage.MonotonicNowNs;
             List<FenceAgent> devices = [.. level.Select(device => new FenceAgent(device, Math.Min(command.Until, now + (device.TimeoutMs * 1_000_000)), processes))];
             agents.AddRange(devices);
             return ExecuteLevelAsync(devices);
@@ -86,13 +86,13 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
             PowerAction.On => await PowerOnAsync(RunLevel),
             _ => await PowerOffAsync(RunLevel),
         };
-        List<FenceAgent> reported = [.. agents.Where(static device => device.Report.Length > 0)];
+        List<FenceAgent> reported = [.. agents.Where(static device => device.ResultDescription.Length > 0)];
         processes.Abort();   // Kill agents that are still running. Their results, and those of aborted queries, must not be used.
-        if (_aborted.Task.IsCompleted) return UnknownResult((await _aborted.Task).AfterStart);
+        if (_aborted.Task.IsCompleted) return UnknownResult((await _aborted.Task).MessageAfterStart);
         // A device that reports "off" while the node is on is also a fault: the node is running on a single power supply.
-        var faulty = reported.Where(device => device.State == PowerState.Unknown || (device.State == PowerState.Off && state != PowerState.Off));
-        var faultReport = string.Join("; ", faulty.Select(static device => device.Report));
-        return new KeeperEvent.FenceResult(command.Number, state, reported.Count == 0 ? "no fence device is known for the node" : string.Join("; ", reported.Select(static device => device.Report)), faultReport.Length == 0 ? null : faultReport);
+        var faulty = reported.Where(device => device.LastPowerState == PowerState.Unknown || (device.LastPowerState == PowerState.Off && state != PowerState.Off));
+        var faultReport = string.Join("; ", faulty.Select(static device => device.ResultDescription));
+        return new KeeperEvent.FenceResult(command.Number, state, reported.Count == 0 ? "no fence device is known for the node" : string.Join("; ", reported.Select(static device => device.ResultDescription)), faultReport.Length == 0 ? null : faultReport);
     }
 
     /// <summary>Combines the status of all fencing levels, which are alternatives. The node is off if any level reports off, even if another level reports on.</summary>
@@ -141,28 +141,28 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         List<FenceAgent> toSwitch = command.Action switch
         {
             // Switch off only if every device responds. Cutting one supply while another is unreachable does not fence the node, and only costs it redundancy.
-            PowerAction.Off when devices.All(static device => device.State != PowerState.Unknown) => [.. devices.Where(static device => device.State == PowerState.On)],
-            PowerAction.On => [.. devices.Where(static device => device.State == PowerState.Off)],
+            PowerAction.Off when devices.All(static device => device.LastPowerState != PowerState.Unknown) => [.. devices.Where(static device => device.LastPowerState == PowerState.On)],
+            PowerAction.On => [.. devices.Where(static device => device.LastPowerState == PowerState.Off)],
             _ => [],
         };
         if (toSwitch.Count > 0)
         {
-            await ForEachDeviceAsync(toSwitch, device => device.SwitchAsync(on: command.Action == PowerAction.On));
+            await ForEachDeviceAsync(toSwitch, device => device.SwitchPowerAsync(on: command.Action == PowerAction.On));
             // With several devices, query all of them again after the last switch: they must be off at the same time.
-            var isConfirmed = devices is [var only] && only.State == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
+            var isConfirmed = devices is [var only] && only.LastPowerState == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
             if (!isConfirmed) await ForEachDeviceAsync(devices, static device => device.QueryStatusAsync());
         }
 
         // A status query must show whether this level can fence the node, which requires all of its devices.
-        if (command.Action == PowerAction.Status && devices.Any(static device => device.State == PowerState.Unknown)) return PowerState.Unknown;
-        if (command.Action == PowerAction.On && devices.Any(device => device.State != devices[0].State)) return PowerState.Unknown;
-        return devices.Any(static device => device.State == PowerState.On) ? PowerState.On
-            : devices.Count > 0 && devices.All(static device => device.State == PowerState.Off) ? PowerState.Off
+        if (command.Action == PowerAction.Status && devices.Any(static device => device.LastPowerState == PowerState.Unknown)) return PowerState.Unknown;
+        if (command.Action == PowerAction.On && devices.Any(device => device.LastPowerState != devices[0].LastPowerState)) return PowerState.Unknown;
+        return devices.Any(static device => device.LastPowerState == PowerState.On) ? PowerState.On
+            : devices.Count > 0 && devices.All(static device => device.LastPowerState == PowerState.Off) ? PowerState.Off
             : PowerState.Unknown;
     }
 
     /// <summary>Runs an action on all devices concurrently, but sequentially for devices with the same address, because many PDUs accept only one session at a time.</summary>
-    private static Task ForEachDeviceAsync(List<FenceAgent> devices, Func<FenceAgent, Task> action) => Task.WhenAll(devices.GroupBy(static device => device.Address).Select(async sameAddress =>
+    private static Task ForEachDeviceAsync(List<FenceAgent> devices, Func<FenceAgent, Task> action) => Task.WhenAll(devices.GroupBy(static device => device.DeviceAddress).Select(async sameAddress =>
     {
         foreach (var device in sameAddress) await action(device);
     }));

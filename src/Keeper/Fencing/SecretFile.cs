@@ -8,7 +8,7 @@ namespace Membership.Keeper.Fencing;
 internal static class SecretFile
 {
     private const int BytesMax = 1024;
-    private const uint Root = 0;
+    private const uint RootUserId = 0;
     private const UnixFileMode ForbiddenModeBits = ~(UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
     /// <summary>Returns the secret in the file, without the trailing newline.</summary>
@@ -19,7 +19,7 @@ internal static class SecretFile
         using var file = new SafeFileHandle(FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.Nonblocking | FileCalls.CloseOnExec, 0), ownsHandle: true);
         if (file.IsInvalid) throw new ResourceException($"cannot read secret file {path}: {Libc.Describe(Libc.Errno)}");
         if (FileCalls.GetOwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode)) throw new ResourceException($"secret file {path} is not a regular file");
-        if (owner != Root && owner != ProcessCalls.GetEffectiveUserId()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
+        if (owner != RootUserId && owner != ProcessCalls.GetEffectiveUserId()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
         if ((mode & ForbiddenModeBits) != 0) throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
 
         var bytes = new byte[BytesMax + 1];

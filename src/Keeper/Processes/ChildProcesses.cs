@@ -6,7 +6,7 @@ namespace Membership.Keeper.Processes;
 internal sealed class ChildProcesses
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<int, TaskCompletionSource<ExitStatus>> _started = [];
+    private readonly Dictionary<int, TaskCompletionSource<ExitStatus>> _exitsByPid = [];
     private readonly WakeSignal _childStarted = new();
     private readonly FileSystemProber _fileSystemProber = new();
 
@@ -20,15 +20,15 @@ internal sealed class ChildProcesses
         var exited = new TaskCompletionSource<ExitStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
         ProcessKey key;
         // Spawning blocks until the child calls exec, and no child is reaped meanwhile. So a hung file system must not be touched here.
-        if (!_fileSystemProber.IsResponsive(program.Directory, program.Command[0])) program = program.Wrapped;
+        if (!_fileSystemProber.IsResponsive(program.Directory, program.Command[0])) program = program.WithNonBlockingWrapper;
         lock (_gate)
         {
             // The lock prevents the child from being reaped before it is registered, so it is always visible in /proc.
             var errno = 0;
-            var process = program.Group is { } group ? group.RunInside(() => program.Spawn(out errno)) : program.Spawn(out errno);
+            var process = program.Group is { } group ? group.SpawnInside(() => program.Spawn(out errno)) : program.Spawn(out errno);
             if (process == 0) throw new ResourceException($"cannot start {program.Command[0]}: {DescribeSpawnError(program, errno)}");
             key = ProcessEntry.Read(process)?.Key ?? new ProcessKey(process, 0);
-            _started.Add(process, exited);
+            _exitsByPid.Add(process, exited);
         }
 
         _childStarted.Set();
@@ -54,7 +54,7 @@ internal sealed class ChildProcesses
             lock (_gate)
             {
                 status = ProcessCalls.Reap(process);
-                _started.Remove(process, out exited);
+                _exitsByPid.Remove(process, out exited);
             }
 
             exited?.SetResult(new ExitStatus(status));

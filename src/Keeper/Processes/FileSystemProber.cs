@@ -10,10 +10,10 @@ internal sealed class FileSystemProber
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The number of bytes to read, which matches what the kernel reads before it executes a program.</summary>
-    private const int BytesRead = 4096;
+    private const int ProbeReadBytes = 4096;
 
     /// <summary>The maximum depth of a chain of script interpreters (<c>#!</c> lines) that the kernel follows.</summary>
-    private const int InterpretersMax = 5;
+    private const int InterpreterDepthMax = 5;
 
     /// <summary>The checks in progress, at most one per program. Otherwise a hung file system would accumulate thousands of threads in an hour.</summary>
     private readonly Dictionary<(string Directory, string Program), Thread> _probes = [];
@@ -39,7 +39,7 @@ internal sealed class FileSystemProber
     {
         _ = Directory.Exists(directory);
         var next = program;
-        for (var left = InterpretersMax; next is not null && left > 0; left--) next = ReadInterpreter(next);
+        for (var left = InterpreterDepthMax; next is not null && left > 0; left--) next = ReadInterpreter(next);
         lock (_probes) _probes.Remove((directory, program));
     }
 
@@ -48,8 +48,8 @@ internal sealed class FileSystemProber
     {
         var file = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.CloseOnExec, 0);
         if (file < 0) return null;
-        var bytes = stackalloc byte[BytesRead];
-        var length = (int)Libc.Read(file, bytes, BytesRead);
+        var bytes = stackalloc byte[ProbeReadBytes];
+        var length = (int)Libc.Read(file, bytes, ProbeReadBytes);
         _ = Libc.Close(file);
         var line = new ReadOnlySpan<byte>(bytes, Math.Max(length, 0));
         if (!line.StartsWith("#!"u8)) return null;

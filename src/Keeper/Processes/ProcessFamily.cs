@@ -16,17 +16,17 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
     private readonly byte[] _marker = Encoding.UTF8.GetBytes(marker + '\0');
 
     /// <summary>The first process, which leads the session. Null if it is unknown.</summary>
-    public ProcessKey? Leader => leader;
+    public ProcessKey? SessionLeader => leader;
 
     /// <summary>Returns the family's processes that have not exited.</summary>
     public IReadOnlyList<ProcessKey> ListRunning()
     {
         var since = leader?.Start ?? 0;
-        var candidates = ProcessEntry.All().Where(entry => !entry.IsZombie && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId).ToList();
-        var session = FindSession(candidates);
+        var candidates = ProcessEntry.EnumerateAll().Where(entry => !entry.IsZombie && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId).ToList();
+        var session = FindSessionId(candidates);
         var inGroup = group?.ListProcessIds().ToHashSet() ?? [];   // Read after the process list. A PID reused since then has a different start time.
         var members = new Dictionary<int, ProcessKey>();
-        foreach (var entry in candidates.Where(entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMark.HasMarker(entry, _marker))) members.Add(entry.Key.Id, entry.Key);
+        foreach (var entry in candidates.Where(entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMarker.HasMarker(entry, _marker))) members.Add(entry.Key.Id, entry.Key);
         while (candidates.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id)) is { Key.Id: > 0 } child) members.Add(child.Key.Id, child.Key);
         return [.. members.Values];
     }
@@ -58,14 +58,14 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
     {
         foreach (var process in processes)
         {
-            var descriptor = ProcessCalls.OpenProcess(process.Id);
+            var descriptor = ProcessCalls.OpenPidfd(process.Id);
             if (descriptor < 0) continue;
-            if (ProcessEntry.Read(process.Id)?.Key == process) ProcessCalls.Signal(descriptor, signal);
+            if (ProcessEntry.Read(process.Id)?.Key == process) ProcessCalls.SignalViaPidfd(descriptor, signal);
             _ = Libc.Close(descriptor);
         }
     }
 
     /// <summary>Returns the leader's session ID, or null if the leader is unknown or its PID has been reused.</summary>
-    private int? FindSession(List<ProcessEntry> candidates) =>
+    private int? FindSessionId(List<ProcessEntry> candidates) =>
         leader is { } first && !candidates.Any(entry => entry.Key.Id == first.Id && entry.Key != first) ? first.Id : null;
 }

@@ -4,7 +4,7 @@ namespace Membership.Keeper.Processes;
 internal static class ProgramEnvironment
 {
     /// <summary>The variables inherited from the keeper. Others are dropped, because they would depend on how the keeper was started.</summary>
-    private static readonly string[] Inherited = ["PATH", "HOME", "USER", "LANG", "TZ"];
+    private static readonly string[] InheritedVariables = ["PATH", "HOME", "USER", "LANG", "TZ"];
 
     /// <summary>Returns the environment as NAME=VALUE strings.</summary>
     /// <param name="overrides">Variables from the resource's settings. They override inherited ones.</param>
@@ -12,7 +12,7 @@ internal static class ProgramEnvironment
     public static IReadOnlyList<string> Build(IReadOnlyDictionary<string, string>? overrides, string marker)
     {
         var variables = new Dictionary<string, string>();
-        foreach (var name in Inherited)
+        foreach (var name in InheritedVariables)
         {
             if (Environment.GetEnvironmentVariable(name) is { } value) variables[name] = value;
         }

@@ -12,14 +12,14 @@ internal sealed unsafe record SpawnRequest(IReadOnlyList<string> Command, string
 {
     /// <summary>The same command wrapped in system programs, so that the spawn returns immediately and only the child blocks on a hung file system. The wrappers exec the program with its arguments and environment unchanged.</summary>
     /// <remarks><c>nice</c> is needed because <c>env</c> would treat a path containing '=' as a variable. If the program cannot be executed, a wrapper prints the reason and exits with code 126 or 127.</remarks>
-    public SpawnRequest Wrapped => this with { Command = ["/usr/bin/env", "-C", Directory, "/usr/bin/nice", "-n", "0", .. Command], Directory = "/" };
+    public SpawnRequest WithNonBlockingWrapper => this with { Command = ["/usr/bin/env", "-C", Directory, "/usr/bin/nice", "-n", "0", .. Command], Directory = "/" };
 
     /// <summary>Spawns the program and returns its PID once it is executing. On failure, returns 0 and sets the errno.</summary>
     public int Spawn(out int errno)
     {
-        var actions = stackalloc byte[ProcessCalls.OpaqueBytes];
-        var attributes = stackalloc byte[ProcessCalls.OpaqueBytes];
-        var signals = stackalloc byte[ProcessCalls.OpaqueBytes];
+        var actions = stackalloc byte[ProcessCalls.OpaqueStructBytes];
+        var attributes = stackalloc byte[ProcessCalls.OpaqueStructBytes];
+        var signals = stackalloc byte[ProcessCalls.OpaqueStructBytes];
         _ = ProcessCalls.InitializeFileActions(actions);
         _ = ProcessCalls.InitializeAttributes(attributes);
         var arguments = AllocateStrings(Command);
@@ -43,8 +43,8 @@ internal sealed unsafe record SpawnRequest(IReadOnlyList<string> Command, string
         }
         finally
         {
-            Free(arguments);
-            Free(environment);
+            FreeStrings(arguments);
+            FreeStrings(environment);
             _ = ProcessCalls.DestroyAttributes(attributes);
             _ = ProcessCalls.DestroyFileActions(actions);
         }
@@ -58,7 +58,7 @@ internal sealed unsafe record SpawnRequest(IReadOnlyList<string> Command, string
         return list;
     }
 
-    private static void Free(byte** list)
+    private static void FreeStrings(byte** list)
     {
         for (var i = 0; list[i] is not null; i++) Marshal.FreeCoTaskMem((nint)list[i]);
         NativeMemory.Free(list);

@@ -30,11 +30,11 @@ internal sealed record HealthCheckResult(Health Health, string Message, bool IsA
 internal static class NoResponsePolicy
 {
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan FailAfter = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan FailAfterWhileAlive = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FailureTimeoutWhileAlive = TimeSpan.FromSeconds(30);
 
     /// <param name="attempts">The number of consecutive unanswered queries.</param>
     /// <param name="elapsed">The time since the first of those queries.</param>
     /// <param name="isAlive">Whether the service still has processes. See <see cref="HealthCheckResult"/>.</param>
-    public static bool IsFailure(int attempts, TimeSpan elapsed, bool isAlive = false) => attempts > 1 && elapsed >= (isAlive ? FailAfterWhileAlive : FailAfter);
+    public static bool IsFailure(int attempts, TimeSpan elapsed, bool isAlive = false) => attempts > 1 && elapsed >= (isAlive ? FailureTimeoutWhileAlive : FailureTimeout);
 }

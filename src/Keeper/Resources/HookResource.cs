@@ -28,19 +28,19 @@ internal sealed record HookSettings(IReadOnlyList<string>? Started = null, IRead
 /// <param name="hasStartedFinished">For an adopted hook, whether the previous keeper saw <c>started</c> finish. An interrupted <c>stopped</c> command is harmless, because the next one reports the same event.</param>
 /// <param name="openOutput">Opens the pipe and log for the hook's output.</param>
 /// <param name="log">Writes a message to the keeper's log.</param>
-internal sealed class HookResource(HookSettings settings, string marker, bool hasStartedFinished, ChildProcesses children, Func<CapturedOutput> openOutput, Action<string> log) : IResource
+internal sealed class HookResource(HookSettings settings, string marker, bool hasStartedFinished, ChildProcesses children, Func<ResourceOutputPipe> openOutput, Action<string> log) : IResource
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
-    private static readonly TimeSpan StartedTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartedCommandTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The minimum timeout of the <c>stopped</c> command, even during a forced stop. A hook holds nothing, and its notification matters most in that case.</summary>
-    private static readonly TimeSpan StoppedTimeoutMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StoppedCommandTimeoutMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
     private bool _isStarted;
     private bool _isInterrupted;
 
-    public TimeSpan? CheckInterval => null;
+    public TimeSpan? HealthCheckInterval => null;
 
     public TimeSpan StartTimeout => TimeSpan.MaxValue;
 
@@ -51,12 +51,12 @@ internal sealed class HookResource(HookSettings settings, string marker, bool ha
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _isStarted = true;
-        return RunAsync(settings.Started, StartedTimeout, cancellationToken);
+        return RunHookCommandAsync(settings.Started, StartedCommandTimeout, cancellationToken);
     }
 
     public void Adopt(ProcessKey? mainProcess) => (_isStarted, _isInterrupted) = (true, !hasStartedFinished);
 
-    public Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
+    public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
     public bool HasPrerequisites => true;
 
@@ -64,7 +64,7 @@ internal sealed class HookResource(HookSettings settings, string marker, bool ha
     {
         if (!_isStarted) return;
         if (_isInterrupted) await TerminateInterruptedAsync(timeout);
-        await RunAsync(settings.Stopped, timeout > StoppedTimeoutMin ? timeout : StoppedTimeoutMin, CancellationToken.None);
+        await RunHookCommandAsync(settings.Stopped, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
     }
 
     /// <remarks>A hook holds nothing that must be killed. <see cref="StopAsync"/> is called next and runs the <c>stopped</c> command.</remarks>
@@ -79,7 +79,7 @@ internal sealed class HookResource(HookSettings settings, string marker, bool ha
         await new ProcessFamily(marker, leader: null, group: null).TerminateAsync(sendSigterm: timeout > TimeSpan.Zero, () => TimeProvider.System.GetElapsedTime(startedAt) >= timeout, static () => { });
     }
 
-    private async Task RunAsync(IReadOnlyList<string>? command, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task RunHookCommandAsync(IReadOnlyList<string>? command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (command is null) return;
         try

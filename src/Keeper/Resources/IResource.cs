@@ -7,7 +7,7 @@ namespace Membership.Keeper.Resources;
 internal interface IResource
 {
     /// <summary>The interval between health checks, or null if the resource has no health check.</summary>
-    TimeSpan? CheckInterval { get; }
+    TimeSpan? HealthCheckInterval { get; }
 
     /// <summary>The start timeout. If no health check has succeeded by then, the start has failed.</summary>
     TimeSpan StartTimeout { get; }
@@ -29,7 +29,7 @@ internal interface IResource
     void Adopt(ProcessKey? mainProcess);
 
     /// <summary>Runs one health check.</summary>
-    Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken);
+    Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken);
 
     /// <summary>Waits for the check interval, or less if something suggests that an earlier check is worthwhile.</summary>
     Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) => Task.Delay(interval, cancellationToken);
@@ -43,7 +43,7 @@ internal interface IResource
     }
 
     /// <summary>Announces the resource's address again, because clients may have learned another location. Thread-safe, non-blocking and valid at any time.</summary>
-    void Announce()
+    void AnnounceAddress()
     {
     }
 

@@ -14,7 +14,7 @@ internal sealed class IpResource : IResource
     private static readonly TimeSpan[] AnnouncementDelays = [TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5), TimeSpan.FromSeconds(6)];
 
     /// <summary>The interval of periodic announcements, which correct clients that have learned a wrong MAC address.</summary>
-    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PeriodicAnnounceInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.</summary>
     private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
@@ -27,12 +27,12 @@ internal sealed class IpResource : IResource
     private static readonly TimeSpan PreviousOwnerWaitMax = TimeSpan.FromSeconds(5);
 
     /// <summary>The interval between announcements during an address conflict, so that two competing hosts do not flood the network.</summary>
-    private static readonly TimeSpan DefendInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConflictAnnounceInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The interval for probing a conflicting host, so that the address is announced as soon as that host releases it.</summary>
     private static readonly TimeSpan ConflictProbeInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="DefendInterval"/>.</summary>
+    /// <summary>A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="ConflictAnnounceInterval"/>.</summary>
     private static readonly TimeSpan FastProbeDuration = TimeSpan.FromMinutes(1);
 
     /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
@@ -41,10 +41,10 @@ internal sealed class IpResource : IResource
 
     private readonly IPAddress _address;
     private int _prefixLength;         // If not configured, 0 until the interface is known.
-    private readonly string? _interface;
+    private readonly string? _interfaceName;
     private readonly InterfaceMonitor _interfaces;
     private readonly AddressGuardHandle _guard;
-    private readonly SegmentListenerPool _segments;
+    private readonly NeighbourListenerPool _listenerPool;
     private readonly Action<string> _log;
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _mustAnnounce = new(0);
@@ -52,23 +52,23 @@ internal sealed class IpResource : IResource
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private HostInterface? _nic;        // Set once the address may be configured on it.
     private bool _isGuarded;
-    private volatile Claim? _claim;    // The latest claim by another host.
+    private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
     private Action _onConflict = static () => { };
-    private Task _work = Task.CompletedTask;
+    private Task _monitoringTask = Task.CompletedTask;
 
-    private sealed record Claim(string Mac, long At);
+    private sealed record ConflictClaim(string Mac, long At);
 
     /// <param name="interfaces">The host's network interfaces.</param>
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
     /// <param name="segments">The shared sockets for announcing addresses and detecting conflicts.</param>
     /// <param name="log">Writes a message to the keeper's log.</param>
-    public IpResource((IPAddress Address, int PrefixLength, string? Interface) settings, InterfaceMonitor interfaces, Func<IPAddress, AddressGuardHandle> guard, SegmentListenerPool segments, Action<string> log)
+    public IpResource((IPAddress Address, int PrefixLength, string? Interface) settings, InterfaceMonitor interfaces, Func<IPAddress, AddressGuardHandle> guard, NeighbourListenerPool segments, Action<string> log)
     {
-        (_address, _prefixLength, _interface) = settings;
-        (_interfaces, _guard, _segments, _log) = (interfaces, guard(_address), segments, log);
+        (_address, _prefixLength, _interfaceName) = settings;
+        (_interfaces, _guard, _listenerPool, _log) = (interfaces, guard(_address), segments, log);
     }
 
-    public TimeSpan? CheckInterval => null;
+    public TimeSpan? HealthCheckInterval => null;
 
     public TimeSpan StartTimeout => TimeSpan.MaxValue;
 
@@ -82,20 +82,20 @@ internal sealed class IpResource : IResource
         if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} has no carrier (link down)");
         NetworkCapabilities.Require();
         // Check this before installing the guard, which would otherwise block one of the host's own addresses.
-        if (_interfaces.FindOwner(_address) is { } owner) throw new ResourceException($"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
-        OpenNeighbours(nic);
+        if (_interfaces.FindInterfaceWithAddress(_address) is { } owner) throw new ResourceException($"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
+        OpenNeighbourChannel(nic);
         // Install the guard before adding the address, which must never pass traffic unguarded.
-        Send(neighbours => neighbours.SendProbe());
+        SendOrLogFailure(neighbours => neighbours.SendProbe());
         var replyWait = Task.Delay(_neighbours is null ? TimeSpan.Zero : ProbeReplyTimeout, cancellationToken);
         await _guard.InstallAsync();
         _isGuarded = true;
         await replyWait;
         await WaitUntilAddressFreeAsync(nic, cancellationToken);
-        if (_guard.RemainingMilliseconds == 0) throw new ResourceException("the lease expired before the address could be added");
-        if (_interfaces.Add(nic, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
+        if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
+        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
         _nic = nic;
-        if (_guard.RemainingMilliseconds == 0) throw new ResourceException("the lease expired before the address became active");
-        Send(neighbours => neighbours.Announce());   // Announce immediately: until then, clients send to the previous owner.
+        if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address became active");
+        SendOrLogFailure(neighbours => neighbours.AnnounceAddress());   // Announce immediately: until then, clients send to the previous owner.
         StartMonitoring(nic, TimeProvider.System.GetTimestamp());
     }
 
@@ -105,9 +105,9 @@ internal sealed class IpResource : IResource
         try
         {
             var nic = _nic = FindInterface();
-            OpenNeighbours(nic);
+            OpenNeighbourChannel(nic);
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
-            if (_interfaces.HasAddress(nic, _address) && _interfaces.Update(nic, _address, _prefixLength) == 0) StartMonitoring(nic, takenAt: null);
+            if (_interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0) StartMonitoring(nic, takenAt: null);
             else _ended.TrySetResult($"{_address} is no longer configured on {nic.Name}");
         }
         catch (ResourceException e)
@@ -116,13 +116,13 @@ internal sealed class IpResource : IResource
         }
     }
 
-    public Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
+    public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
-    public string? AddressConflict => _claim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration ? $"address conflict: {claim.Mac} also claims {_address}" : null;
+    public string? AddressConflict => _latestConflictClaim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration ? $"address conflict: {claim.Mac} also claims {_address}" : null;
 
     public void OnAddressConflict(Action callback) => _onConflict = callback;
 
-    public void Announce()
+    public void AnnounceAddress()
     {
         if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
     }
@@ -133,7 +133,7 @@ internal sealed class IpResource : IResource
         {
             try
             {
-                return _interfaces.HasCarrier(FindInterface()) && _interfaces.FindOwner(_address) is null;
+                return _interfaces.HasCarrier(FindInterface()) && _interfaces.FindInterfaceWithAddress(_address) is null;
             }
             catch (ResourceException)
             {
@@ -146,10 +146,10 @@ internal sealed class IpResource : IResource
     {
         // Remove the address as late as possible: clients see an outage from then until the next node has it.
         await _stopping.CancelAsync();
-        await _work;
+        await _monitoringTask;
         if (_nic is { } nic)
         {
-            while (_interfaces.Remove(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev)) await Task.Delay(RemovalRetryInterval);
+            while (_interfaces.RemoveAddress(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev)) await Task.Delay(RemovalRetryInterval);
         }
 
         if (_isGuarded) await _guard.RemoveAsync();
@@ -161,16 +161,16 @@ internal sealed class IpResource : IResource
 
     private HostInterface FindInterface()
     {
-        var nic = _interface is null ? _interfaces.GetByRoute(_address) : _interfaces.GetByName(_interface);
+        var nic = _interfaceName is null ? _interfaces.GetByRoute(_address) : _interfaces.GetByName(_interfaceName);
         if (_prefixLength == 0) _prefixLength = _interfaces.GetPrefixLength(nic, _address);
         return nic;
     }
 
-    private void OpenNeighbours(HostInterface nic)
+    private void OpenNeighbourChannel(HostInterface nic)
     {
         try
         {
-            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(_segments, nic, _address);
+            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(_listenerPool, nic, _address);
         }
         catch (SocketException e)
         {
@@ -183,13 +183,13 @@ internal sealed class IpResource : IResource
     {
         if (_neighbours is not { } neighbours) return;
         var startedAt = TimeProvider.System.GetTimestamp();
-        var lease = TimeSpan.FromMilliseconds(_guard.RemainingMilliseconds);
+        var lease = TimeSpan.FromMilliseconds(_guard.RemainingLeaseMs);
         var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
-        for (var isFirst = true; neighbours.TakeClaimant() is { } claimant; isFirst = false)
+        for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant; isFirst = false)
         {
             if (TimeProvider.System.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
             if (isFirst) _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to release it");
-            Send(each => each.SendProbe());
+            SendOrLogFailure(each => each.SendProbe());
             await Task.Delay(ProbeRetryInterval, cancellationToken);
         }
     }
@@ -198,7 +198,7 @@ internal sealed class IpResource : IResource
         new($"address conflict: {_address} is already in use on the network of {nic.Name} by host {claimant}. Remove it from that host, or choose another address");
 
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
-    private void StartMonitoring(HostInterface nic, long? takenAt) => _work = Task.WhenAll(
+    private void StartMonitoring(HostInterface nic, long? takenAt) => _monitoringTask = Task.WhenAll(
         Task.Run(() => RunAsync(() => _guard.ThrowOnFailureAsync(_stopping.Token))),
         Task.Run(() => RunAsync(() => WatchInterfaceAsync(nic))),
         Task.Run(() => RunAsync(AnnounceAsync)),
@@ -228,7 +228,7 @@ internal sealed class IpResource : IResource
     {
         while (true)
         {
-            await _interfaces.WaitForLossAsync(nic, _address, _stopping.Token);
+            await _interfaces.WaitForAddressOrLinkLossAsync(nic, _address, _stopping.Token);
             if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} lost its carrier (link down)");
             RestoreAddress(nic);
             await Task.Delay(RemovalRetryInterval, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
@@ -238,9 +238,9 @@ internal sealed class IpResource : IResource
     /// <summary>Restores the address after something removed it, as network services do when they start. This is not a failure, because the guard stayed in place.</summary>
     private void RestoreAddress(HostInterface nic)
     {
-        if (_guard.RemainingMilliseconds == 0) throw new ResourceException($"another program removed it from {nic.Name}");
-        if (_interfaces.Add(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno) throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
-        Announce();
+        if (_guard.RemainingLeaseMs == 0) throw new ResourceException($"another program removed it from {nic.Name}");
+        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno) throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
+        AnnounceAddress();
         _log($"restored {_address} after another program removed it from {nic.Name}");
     }
 
@@ -248,10 +248,10 @@ internal sealed class IpResource : IResource
     {
         for (var announcements = 0; ; announcements++)
         {
-            if (await _mustAnnounce.WaitAsync(announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : RefreshInterval, _stopping.Token))
+            if (await _mustAnnounce.WaitAsync(announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, _stopping.Token))
             {
                 announcements = -1;
-                Send(static neighbours => neighbours.SendProbe());   // A conflicting host replies to the probe, which starts the conflict handling.
+                SendOrLogFailure(static neighbours => neighbours.SendProbe());   // A conflicting host replies to the probe, which starts the conflict handling.
             }
 
             AnnounceIfLeased();
@@ -264,11 +264,11 @@ internal sealed class IpResource : IResource
         if (_neighbours is not { } neighbours) return;
         while (true)
         {
-            var claimant = await neighbours.NextClaimantAsync(_stopping.Token);
+            var claimant = await neighbours.WaitForConflictingMacAsync(_stopping.Token);
             if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
             AnnounceIfLeased();
-            if (await DefendAddressAsync(neighbours, claimant)) Announce();
-            else await Task.Delay(DefendInterval, _stopping.Token);   // The host claims the address but ignores probes, and may keep doing so.
+            if (await DefendAddressAsync(neighbours, claimant)) AnnounceAddress();
+            else await Task.Delay(ConflictAnnounceInterval, _stopping.Token);   // The host claims the address but ignores probes, and may keep doing so.
         }
     }
 
@@ -280,11 +280,11 @@ internal sealed class IpResource : IResource
         for (var hasReplied = false; ; hasReplied = true)
         {
             RecordConflict(claimant);
-            Send(each => each.SendProbe(claimant));
-            await Task.Delay(TimeProvider.System.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : DefendInterval, _stopping.Token);
-            if (neighbours.TakeClaimant() is not { } again) return hasReplied;
+            SendOrLogFailure(each => each.SendProbe(claimant));
+            await Task.Delay(TimeProvider.System.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval, _stopping.Token);
+            if (neighbours.TakeConflictingMac() is not { } again) return hasReplied;
             claimant = again;
-            if (TimeProvider.System.GetElapsedTime(announcedAt) < DefendInterval) continue;
+            if (TimeProvider.System.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
             AnnounceIfLeased();
             announcedAt = TimeProvider.System.GetTimestamp();
         }
@@ -293,7 +293,7 @@ internal sealed class IpResource : IResource
     private void RecordConflict(string claimant)
     {
         var isNew = AddressConflict is null;
-        _claim = new Claim(claimant, TimeProvider.System.GetTimestamp());
+        _latestConflictClaim = new ConflictClaim(claimant, TimeProvider.System.GetTimestamp());
         if (!isNew) return;
         _log($"address conflict: {_address} is active on this node, but {claimant} also claims it; announcing it repeatedly until that host stops");
         _onConflict();
@@ -302,11 +302,11 @@ internal sealed class IpResource : IResource
     private void AnnounceIfLeased()
     {
         // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another node.
-        if (_guard.RemainingMilliseconds > 0) Send(neighbours => neighbours.Announce());
+        if (_guard.RemainingLeaseMs > 0) SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
     }
 
     /// <summary>Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchInterfaceAsync"/> reports that.</summary>
-    private void Send(Action<NeighbourChannel> send)
+    private void SendOrLogFailure(Action<NeighbourChannel> send)
     {
         try
         {

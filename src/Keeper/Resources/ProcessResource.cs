@@ -7,39 +7,39 @@ namespace Membership.Keeper.Resources;
 internal sealed class ProcessResource : IResource
 {
     private readonly ProcessSettings _settings;
-    private readonly ControlGroup? _group;
+    private readonly ControlGroup? _cgroup;
     private readonly ChildProcesses _children;
-    private readonly Func<CapturedOutput> _openOutput;
+    private readonly Func<ResourceOutputPipe> _openOutput;
     private readonly string _marker;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private CapturedOutput? _output;   // Opened before any process can print or exit.
+    private ResourceOutputPipe? _output;   // Opened before any process can print or exit.
     private volatile ProcessFamily _family;
     private volatile bool _isForceStopped;
 
     /// <param name="marker">The environment variable (NAME=VALUE) that identifies the resource's processes.</param>
     /// <param name="group">The cgroup for the resource's processes, or null if cgroups are unavailable.</param>
     /// <param name="openOutput">Opens the pipe and log for the resource's output.</param>
-    public ProcessResource(ProcessSettings settings, string marker, ControlGroup? group, ChildProcesses children, Func<CapturedOutput> openOutput)
+    public ProcessResource(ProcessSettings settings, string marker, ControlGroup? group, ChildProcesses children, Func<ResourceOutputPipe> openOutput)
     {
-        (_settings, _marker, _group, _children, _openOutput) = (settings, marker, group, children, openOutput);
+        (_settings, _marker, _cgroup, _children, _openOutput) = (settings, marker, group, children, openOutput);
         _family = new ProcessFamily(marker, leader: null, group);
     }
 
-    public TimeSpan? CheckInterval => _settings.Check is null ? null : TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
+    public TimeSpan? HealthCheckInterval => _settings.Check is null ? null : TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
 
     public TimeSpan StartTimeout => TimeSpan.FromMilliseconds(_settings.StartTimeoutMs);
 
     public Task<string> Ended => _ended.Task;
 
-    public ProcessKey? MainProcess => _family.Leader;
+    public ProcessKey? MainProcess => _family.SessionLeader;
 
-    private CapturedOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
+    private ResourceOutputPipe Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _output = _openOutput();
-        var (process, exited) = Run(_settings.Command);
-        Track(process, async () => DescribeExit(await exited));
+        var (process, exited) = SpawnCommand(_settings.Command);
+        TrackMainProcess(process, async () => DescribeExit(await exited));
         return Task.CompletedTask;
     }
 
@@ -55,16 +55,16 @@ internal sealed class ProcessResource : IResource
             return;
         }
 
-        if (mainProcess is { } process) Track(process, () => Task.FromResult("exited; the exit code is unknown because the keeper was restarted in the meantime"));
+        if (mainProcess is { } process) TrackMainProcess(process, () => Task.FromResult("exited; the exit code is unknown because the keeper was restarted in the meantime"));
         else _ended.TrySetResult("was still starting when the keeper exited");
     }
 
     public bool HasPrerequisites => File.Exists(_settings.Command[0]) && Directory.Exists(_settings.Directory);
 
-    public async Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken)
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
         if (_settings.Check is not { } check) return HealthCheckResult.Healthy;
-        var (process, exited) = Run(check);
+        var (process, exited) = SpawnCommand(check);
         try
         {
             var exitStatus = await exited.WaitAsync(TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), cancellationToken);
@@ -91,13 +91,13 @@ internal sealed class ProcessResource : IResource
     {
         _isForceStopped = true;
         // Kill everything at once, without a lock. StopAsync runs next and catches processes that are just starting or are identifiable only by their marker.
-        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
+        if (_cgroup is not null) ProcessFamily.Signal(_cgroup.ListProcessKeys(), ProcessCalls.SignalKill);
         if (MainProcess is { } leader && ProcessEntry.Read(leader.Id)?.Key == leader) _ = ProcessCalls.Kill(-leader.Id, ProcessCalls.SignalKill);
     }
 
-    private (ProcessKey Process, Task<ExitStatus> Ended) Run(IReadOnlyList<string> command)
+    private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command)
     {
-        var program = new SpawnRequest(command, _settings.Directory, ProgramEnvironment.Build(_settings.Environment, _marker), Output.Path, _group);
+        var program = new SpawnRequest(command, _settings.Directory, ProgramEnvironment.Build(_settings.Environment, _marker), Output.Path, _cgroup);
         return _isForceStopped ? throw new ResourceException("the lease expired before the process could be started") : _children.Start(program);
     }
 
@@ -106,18 +106,18 @@ internal sealed class ProcessResource : IResource
         exitStatus.IsSuccess && _family.ListRunning().Count > 0 ? $"{exitStatus} and left background processes, which are stopped too; the program must stay in the foreground (most have an option for that)" : exitStatus.ToString();
 
     /// <summary>Makes a process the resource's main process, and starts a thread that reads its output until it exits.</summary>
-    private void Track(ProcessKey process, Func<Task<string>> describeExit)
+    private void TrackMainProcess(ProcessKey process, Func<Task<string>> describeExit)
     {
-        _family = new ProcessFamily(_marker, process, _group);
-        new Thread(() => Watch(process, describeExit), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"output of {process.Id}" }.Start();
+        _family = new ProcessFamily(_marker, process, _cgroup);
+        new Thread(() => WatchMainProcess(process, describeExit), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"output of {process.Id}" }.Start();
     }
 
-    private void Watch(ProcessKey process, Func<Task<string>> describeExit)
+    private void WatchMainProcess(ProcessKey process, Func<Task<string>> describeExit)
     {
-        var descriptor = ProcessCalls.OpenProcess(process.Id);
+        var descriptor = ProcessCalls.OpenPidfd(process.Id);
         if (descriptor >= 0)
         {
-            if (ProcessEntry.Read(process.Id)?.Key == process) Output.ReadUntil(descriptor);
+            if (ProcessEntry.Read(process.Id)?.Key == process) Output.ReadUntilSignalled(descriptor);
             _ = Libc.Close(descriptor);
         }
 

@@ -11,65 +11,65 @@ namespace Membership.Keeper.Resources;
 /// <param name="leaseMonitor">Provides the number of lease expiries handled so far.</param>
 internal sealed class ResourceFactory(string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log)
 {
-    private readonly string _logs = Path.Combine(directory, "log");
-    private readonly string _pipes = Path.Combine(directory, "output");
-    private readonly SegmentListenerPool _segments = new(interfaces.IsLocalMac);
-    private readonly AddressGuardWorker _guards = new(FileCalls.GetDirectoryId(directory), lease, log.WriteLine);
+    private readonly string _logDirectory = Path.Combine(directory, "log");
+    private readonly string _pipeDirectory = Path.Combine(directory, "output");
+    private readonly NeighbourListenerPool _listenerPool = new(interfaces.IsLocalMac);
+    private readonly AddressGuardWorker _guardWorker = new(FileCalls.GetDirectoryId(directory), lease, log.WriteLine);
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
     public IResource Create(HoldRecord record) => record.Type switch
     {
-        "process" => new ProcessResource(ProcessSettings.Parse(record.Settings), GetMarker(record), ControlGroup.Find(record.Group), children, () => OpenOutput(record)),
-        "ip" => CreateAddress(record, text => log.WriteLine($"{record.Name}: {text}")),
+        "process" => new ProcessResource(ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children, () => OpenOutput(record)),
+        "ip" => CreateIpResource(record, text => log.WriteLine($"{record.Name}: {text}")),
         "systemd" when SystemdSettings.Parse(record.Settings) is var settings => CreateService(record, new SystemdService(settings), settings),
         "script" when ScriptSettings.Parse(record.Settings) is { Monitor: false } settings =>
             new UnmonitoredResource(CreateService(record, new ScriptService(settings), settings), record.State is HeldState.Starting),
         "script" when ScriptSettings.Parse(record.Settings) is var settings => CreateService(record, new ScriptService(settings), settings),
-        "hook" => new HookResource(HookSettings.Parse(record.Settings), GetMarker(record), record.State is not HeldState.Starting, children, () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
+        "hook" => new HookResource(HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children, () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
         _ => throw new ResourceException($"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook"),
     };
 
     /// <summary>Installs the nftables guard for all adopted addresses in one step, because the previous keeper may have used another guard format.</summary>
-    public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
+    public async Task GuardAdoptedAddressesAsync(IReadOnlyList<HoldRecord> records)
     {
         List<IPAddress> addresses = [.. records.Where(static record => record.Type == "ip").Select(static record => IpSettings.Parse(record.Settings).Address)];
         if (addresses.Count == 0) return;
-        var guard = _guards.GetGuard(leaseMonitor.HandledExpiries);
+        var guard = _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount);
         try
         {
-            await _guards.ChangeAsync(guard, addresses, isWanted: true);
+            await _guardWorker.ChangeAddressesAsync(guard, addresses, isWanted: true);
         }
         catch (ResourceException e)
         {
-            guard.Fail(e.Message);   // Each ip resource then releases its address.
+            guard.MarkFailed(e.Message);   // Each ip resource then releases its address.
         }
     }
 
-    private IpResource CreateAddress(HoldRecord record, Action<string> logMessage) =>
-        new(IpSettings.Parse(record.Settings), interfaces, address => new AddressGuardHandle(address, _guards.GetGuard(leaseMonitor.HandledExpiries), _guards), _segments, logMessage);
+    private IpResource CreateIpResource(HoldRecord record, Action<string> logMessage) =>
+        new(IpSettings.Parse(record.Settings), interfaces, address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker), _listenerPool, logMessage);
 
-    private ServiceResource CreateService(HoldRecord record, IService service, ServiceTimeouts timeouts) =>
-        new(service, timeouts, GetMarker(record), ControlGroup.Find(record.Group), children, () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
+    private ServiceResource CreateService(HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts) =>
+        new(service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children, () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
         {
             RanBeforeStart = record.RanBeforeStart,
         };
 
     /// <summary>Returns the marker variable for a hold. It includes the directory, because other keepers may use the same hold IDs.</summary>
-    private string GetMarker(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{directory}";
+    private string GetMarkerVariable(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{directory}";
 
-    private CapturedOutput OpenOutput(HoldRecord record)
+    private ResourceOutputPipe OpenOutput(HoldRecord record)
     {
         try
         {
-            Directory.CreateDirectory(_logs);
-            Directory.CreateDirectory(_pipes);
+            Directory.CreateDirectory(_logDirectory);
+            Directory.CreateDirectory(_pipeDirectory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new ResourceException($"cannot capture the resource's output: {e.Message}");
         }
 
-        return new CapturedOutput(Path.Combine(_pipes, $"{record.Hold}"), new BoundedLog(Path.Combine(_logs, $"{record.Name}.log"), TimeProvider.System));
+        return new ResourceOutputPipe(Path.Combine(_pipeDirectory, $"{record.Hold}"), new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), TimeProvider.System));
     }
 }

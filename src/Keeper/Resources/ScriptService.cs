@@ -6,7 +6,7 @@ namespace Membership.Keeper.Resources;
 
 /// <summary>A service controlled by a script: an init.d script, or a resource script written for heartbeat.</summary>
 /// <param name="unit">The systemd unit that runs the service, or null if the script starts and stops it directly.</param>
-internal sealed partial class ScriptService(ScriptSettings settings, SystemdService? unit = null) : IService
+internal sealed partial class ScriptService(ScriptSettings settings, SystemdService? unit = null) : IServiceCommands
 {
     /// <summary>The init script directories. These scripts redirect to systemd unless that is disabled, and the service is then not a child of the keeper.</summary>
     private static readonly string[] InitDirectories = ["/etc/init.d", "/etc/rc.d/init.d"];
@@ -27,13 +27,13 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     // The shell's exit codes for a program that is not executable or not found.
-    private const int NotExecutable = 126;
-    private const int NotFound = 127;
+    private const int NotExecutableExitCode = 126;
+    private const int NotFoundExitCode = 127;
 
     /// <summary>The directories searched for a script that is configured without a path.</summary>
     public static readonly IReadOnlyList<string> SearchPaths = ["/etc/membership/resource.d", "/etc/ha.d/resource.d", "/etc/init.d", "/etc/ha.d", "/etc/ha.d/rc.d", "/etc/rc.d/init.d"];
 
-    private int _failedStops;
+    private int _failedStopCount;
     private bool _statusReportedStopped;   // The last status explicitly reported "stopped", rather than just omitting "running".
 
     public string Name => $"script {settings.Script}";
@@ -52,15 +52,15 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     public bool IsInstalled => settings.Script[0] == '/' ? File.Exists(settings.Script) : SearchPaths.Any(directory => IsExecutable(Path.Combine(directory, settings.Script)));
 
-    public IService AsSystemdUnit(IReadOnlyList<string> parts) => new ScriptService(settings, new SystemdService(new SystemdSettings(Unit!)) { Parts = parts });   // Unit is not null: the unit was found by that name.
+    public IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts) => new ScriptService(settings, new SystemdService(new SystemdSettings(Unit!)) { PartOfUnits = parts });   // Unit is not null: the unit was found by that name.
 
     public IReadOnlyDictionary<string, string> Environment { get; } = new Dictionary<string, string>([new(SkipRedirectVariable, "1"), .. (settings.Environment ?? new Dictionary<string, string>()).Where(static variable => variable.Key != SkipRedirectVariable)]);
 
     public ServiceStatus ParseStatus(ExitStatus exitStatus, string text)
     {
-        var line = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault() is { } last ? OneLine.Sanitize(last, OneLine.QuotedOutputMax) : null;
+        var line = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault() is { } last ? SingleLineText.Sanitize(last, SingleLineText.QuotedOutputLengthMax) : null;
         var state = settings.StatusIsText ? StateFromOutput(exitStatus, text) : StateFromExitCode(exitStatus);
-        _statusReportedStopped = exitStatus.ExitCode is 3 or 7 || NotRunning().IsMatch(text) || text.Contains("stopped", StringComparison.OrdinalIgnoreCase);
+        _statusReportedStopped = exitStatus.ExitCode is 3 or 7 || NotRunningPattern().IsMatch(text) || text.Contains("stopped", StringComparison.OrdinalIgnoreCase);
         if (settings.StatusIsText && state != ServiceState.Unknown) return new ServiceStatus(state, $"reports: {line ?? "(no output)"}");
         var summary = state switch
         {
@@ -80,7 +80,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         if (stop.Exit.IsSuccess) return settings.ConfirmsStop && !stop.RanBeforeStart ? await queryStatus() : new ServiceStatus(ServiceState.Stopped, "was stopped");
         var status = await queryStatus();
         if (status.State != ServiceState.Stopped || _statusReportedStopped) return status;
-        var isGivenUp = !settings.ConfirmsStop && (stop.IsLast || ++_failedStops > StopRetries);
+        var isGivenUp = !settings.ConfirmsStop && (stop.IsLastAttempt || ++_failedStopCount > StopRetries);
         return isGivenUp ? status : new ServiceStatus(ServiceState.Unknown, $"does not report that it is stopped, and the stop action {stop.Exit}");
     }
 
@@ -88,17 +88,17 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     private static ServiceState StateFromExitCode(ExitStatus exitStatus) => exitStatus.ExitCode switch
     {
         0 => ServiceState.Running,
-        null or 4 or >= NotExecutable => ServiceState.Unknown,
+        null or 4 or >= NotExecutableExitCode => ServiceState.Unknown,
         _ => ServiceState.Stopped,
     };
 
     /// <summary>Derives the state from the status output. The state is unknown if the script could not be run or was killed.</summary>
     private static ServiceState StateFromOutput(ExitStatus exitStatus, string text) =>
-        exitStatus.ExitCode is null or NotExecutable or NotFound ? ServiceState.Unknown : ReportsRunning(text) ? ServiceState.Running : ServiceState.Stopped;
+        exitStatus.ExitCode is null or NotExecutableExitCode or NotFoundExitCode ? ServiceState.Unknown : ReportsRunning(text) ? ServiceState.Running : ServiceState.Stopped;
 
     /// <summary>Matches the status output as heartbeat does, because scripts written for it may exit with any code. Upper-case RUNNING also counts, since the service is monitored continuously.</summary>
     private static bool ReportsRunning(string text) =>
-        !NotRunning().IsMatch(text)
+        !NotRunningPattern().IsMatch(text)
         && (text.Contains("running", StringComparison.OrdinalIgnoreCase) || text.Contains("OK", StringComparison.Ordinal));
 
     /// <exception cref="ResourceException">The script was not found.</exception>
@@ -115,5 +115,5 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     /// <summary>Matches "not" followed later by "running", as in "httpd is not currently running".</summary>
     [GeneratedRegex("not .*running", RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.CultureInvariant)]
-    private static partial Regex NotRunning();
+    private static partial Regex NotRunningPattern();
 }

@@ -9,16 +9,16 @@ internal sealed unsafe class ServiceOutput : IDisposable
     private readonly int _stopEvent = Libc.OpenEventFd(0, FileCalls.CloseOnExec);
     private readonly Thread _reader;
 
-    public ServiceOutput(CapturedOutput log)
+    public ServiceOutput(ResourceOutputPipe log)
     {
-        (Log, Queries) = (log, new CommandOutputPipe($"{log.Path}.answer"));
-        _reader = new Thread(() => Log.ReadUntil(_stopEvent), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
+        (LogPipe, QueryPipe) = (log, new CommandOutputPipe($"{log.Path}.answer"));
+        _reader = new Thread(() => LogPipe.ReadUntilSignalled(_stopEvent), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
         _reader.Start();
     }
 
-    public CapturedOutput Log { get; }
+    public ResourceOutputPipe LogPipe { get; }
 
-    public CommandOutputPipe Queries { get; }
+    public CommandOutputPipe QueryPipe { get; }
 
     /// <summary>Closes the log and deletes the pipes.</summary>
     public void Dispose()
@@ -27,7 +27,7 @@ internal sealed unsafe class ServiceOutput : IDisposable
         _ = Libc.Write(_stopEvent, &one, sizeof(ulong));
         _reader.Join();
         _ = Libc.Close(_stopEvent);
-        Log.Dispose();
-        Queries.Dispose();
+        LogPipe.Dispose();
+        QueryPipe.Dispose();
     }
 }

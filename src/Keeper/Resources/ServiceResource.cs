@@ -16,21 +16,21 @@ internal sealed class ServiceResource : IResource
     private static readonly TimeSpan CleanupTimeoutMax = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan StopRetryInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan BypassQueueAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan JobQueueBypassDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ProcessPollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan KillRetryInterval = TimeSpan.FromMilliseconds(50);
 
-    private IService _service;
+    private IServiceCommands _service;
     private readonly ServiceTimeouts _timeouts;
     private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
-    private readonly ControlGroup? _group;
+    private readonly ControlGroup? _cgroup;
     private readonly ChildProcesses _children;
     private readonly Func<ServiceOutput> _openOutput;
     private readonly Action<string> _log;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _forceStop = new();
-    private readonly UnitStopper _units;
+    private readonly UnitStopper _unitStopper;
     private TimeSpan _cleanupTimeout = CleanupTimeout;
     private bool _wasStopKilled;   // The last stop command was killed by a signal.
     private ServiceOutput? _output;   // Opened before any command runs.
@@ -39,21 +39,21 @@ internal sealed class ServiceResource : IResource
     private volatile ControlGroup? _unitCgroup;   // The cgroup of the systemd unit that runs the service, if any.
     private bool _isStarted;
     private bool _hadProcesses;   // The service had processes at some point under this keeper.
-    private int? _restarts;   // The service manager's restart count at the last status query.
+    private int? _lastRestartCount;   // The service manager's restart count at the last status query.
 
     /// <param name="marker">The environment variable (NAME=VALUE) that identifies the service's processes.</param>
     /// <param name="group">The cgroup for the processes that its commands start, or null if cgroups are unavailable.</param>
     /// <param name="openOutput">Opens the pipes and log for the service's output.</param>
     /// <param name="log">Writes a message to the keeper's log.</param>
-    public ServiceResource(IService service, ServiceTimeouts timeouts, string marker, ControlGroup? group, ChildProcesses children, Func<ServiceOutput> openOutput, Action<string> log)
+    public ServiceResource(IServiceCommands service, ServiceTimeouts timeouts, string marker, ControlGroup? group, ChildProcesses children, Func<ServiceOutput> openOutput, Action<string> log)
     {
-        (_service, _timeouts, _group, _children, _openOutput, _log) = (service, timeouts, group, children, openOutput, log);
+        (_service, _timeouts, _cgroup, _children, _openOutput, _log) = (service, timeouts, group, children, openOutput, log);
         (_environment, _family) = (ProgramEnvironment.Build(service.Environment, marker), new ProcessFamily(marker, leader: null, group));
-        _units = new UnitStopper(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
-        if (service is SystemdService unit) _units.Add(unit.Unit);
+        _unitStopper = new UnitStopper(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
+        if (service is SystemdService unit) _unitStopper.TrackUnit(unit.Unit);
     }
 
-    public TimeSpan? CheckInterval => TimeSpan.FromMilliseconds(_timeouts.CheckIntervalMs);
+    public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_timeouts.CheckIntervalMs);
 
     public TimeSpan StartTimeout => TimeSpan.FromMilliseconds(_timeouts.StartTimeoutMs);
 
@@ -73,7 +73,7 @@ internal sealed class ServiceResource : IResource
         if (before.State == ServiceState.Unknown) throw new ResourceException($"{_service.Name} {before.Description}");
         if (_forceStop.IsCancellationRequested) throw new ResourceException("the lease expired before the service could be started");
         _isStarted = true;
-        _units.MarkStarted();
+        _unitStopper.MarkStarted();
         if (before.State == ServiceState.Running)
         {
             RanBeforeStart = true;
@@ -82,19 +82,19 @@ internal sealed class ServiceResource : IResource
             return;
         }
 
-        var (process, ended) = Run(_service.StartCommand, Output.Log.Path);
+        var (process, ended) = SpawnCommand(_service.StartCommand, Output.LogPipe.Path);
         _starting = ended;
         try
         {
             var exitStatus = await ended.WaitAsync(StartTimeout, cancellationToken);
             // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before failing.
-            if (!exitStatus.IsSuccess && !(_service.HasReliableStatus && await QueryStatusWithRetryAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Transitioning })) throw new ResourceException($"{_service.Name} failed to start: the start command {exitStatus}{Output.Log.LastOutputSuffix}");
+            if (!exitStatus.IsSuccess && !(_service.HasReliableStatus && await QueryStatusWithRetryAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Transitioning })) throw new ResourceException($"{_service.Name} failed to start: the start command {exitStatus}{Output.LogPipe.LastOutputSuffix}");
             await FindUnitOnceAsync(cancellationToken);
         }
         catch (TimeoutException)
         {
-            Kill(process);
-            throw new ResourceException($"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s{Output.Log.LastOutputSuffix}");
+            KillProcessGroup(process);
+            throw new ResourceException($"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s{Output.LogPipe.LastOutputSuffix}");
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class ServiceResource : IResource
 
     public bool HasPrerequisites => _service.IsInstalled;
 
-    public async Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken)
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
         await FindUnitOnceAsync(cancellationToken);
         var status = await QueryStatusAsync(cancellationToken);
@@ -128,8 +128,8 @@ internal sealed class ServiceResource : IResource
             _ => Health.NoResponse,
         };
         // Treat a restart by systemd as a failure. The cluster counts failures and moves a failing service, whereas systemd would restart it forever.
-        var isRestarted = health == Health.Healthy && status.Restarts > _restarts;
-        if (status.State != ServiceState.Unknown) _restarts = status.Restarts;
+        var isRestarted = health == Health.Healthy && status.Restarts > _lastRestartCount;
+        if (status.State != ServiceState.Unknown) _lastRestartCount = status.Restarts;
         return isRestarted ? new HealthCheckResult(Health.Exited, $"{_service.Name} exited and was restarted by systemd")
             : health == Health.Healthy ? HealthCheckResult.Healthy : new HealthCheckResult(health, $"{_service.Name} {status.Description}", IsAlive: _service.HasReliableStatus && _unitCgroup?.HasProcesses == true);
     }
@@ -153,7 +153,7 @@ internal sealed class ServiceResource : IResource
     {
         get
         {
-            var hasProcesses = _unitCgroup?.HasProcesses == true || _group?.HasProcesses == true;
+            var hasProcesses = _unitCgroup?.HasProcesses == true || _cgroup?.HasProcesses == true;
             _hadProcesses |= hasProcesses;
             return hasProcesses;
         }
@@ -175,7 +175,7 @@ internal sealed class ServiceResource : IResource
             if (MustForce()) KillAll();             // Kill before querying systemd, which may not respond.
             await FindUnitOnceAsync(CancellationToken.None);
             if (_unitLookup is null) await FindUnitOnceAsync(CancellationToken.None);   // Retry: the query in progress was killed along with everything else.
-            if (!MustForce()) await _units.RecordStartingUnitsAsync();
+            if (!MustForce()) await _unitStopper.RecordStartingUnitsAsync();
             await StopUntilConfirmedAsync();
             for (var isConfirmed = false; await TerminateLeftoversAsync(MustForce) && !isConfirmed;)
             {
@@ -192,7 +192,7 @@ internal sealed class ServiceResource : IResource
     private async Task<bool> TerminateLeftoversAsync(Func<bool> mustForce)
     {
         var hadFamily = await _family.TerminateAsync(sendSigterm: !mustForce(), mustForce, () => { });
-        return await _units.TerminateLeftoversAsync(mustForce) || hadFamily;
+        return await _unitStopper.TerminateLeftoversAsync(mustForce) || hadFamily;
     }
 
     public void ForceStop()
@@ -201,19 +201,19 @@ internal sealed class ServiceResource : IResource
         if (_forceStop.IsCancellationRequested) return;
         // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
         _forceStop.CancelAsync().LogOnFailure("cancelling the commands of a service");
-        KillGroups();
+        KillCgroups();
     }
 
     private void KillAll()
     {
         ProcessFamily.Signal(_family.ListRunning(), ProcessCalls.SignalKill);
-        KillGroups();
+        KillCgroups();
     }
 
-    private void KillGroups()
+    private void KillCgroups()
     {
-        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
-        _units.KillOrPause();
+        if (_cgroup is not null) ProcessFamily.Signal(_cgroup.ListProcessKeys(), ProcessCalls.SignalKill);
+        _unitStopper.KillOrPause();
     }
 
     private async Task FindUnitOnceAsync(CancellationToken cancellationToken)
@@ -234,26 +234,26 @@ internal sealed class ServiceResource : IResource
         if (Path.GetExtension(cgroupPath) == ".service" && ControlGroup.FindByName(cgroupPath) is { } unit && unit.ListProcessIds().Count > 0)
         {
             (_unitCgroup, _service) = (unit, _service.AsSystemdUnit([]));
-            var isKnown = await _units.RefreshAsync(name, cancellationToken) is not null;
-            if (_forceStop.IsCancellationRequested) KillGroups();
+            var isKnown = await _unitStopper.RefreshUnitSnapshotAsync(name, cancellationToken) is not null;
+            if (_forceStop.IsCancellationRequested) KillCgroups();
             return isKnown;
         }
 
-        return await FindPartsAsync([.. reported.GetValueOrDefault("ConsistsOf", "").Split(' ').Where(static part => part.EndsWith(".service", StringComparison.Ordinal))], cancellationToken);
+        return await FindPartOfUnitsAsync([.. reported.GetValueOrDefault("ConsistsOf", "").Split(' ').Where(static part => part.EndsWith(".service", StringComparison.Ordinal))], cancellationToken);
     }
 
     /// <summary>Finds the running parts of a unit that has no process itself, such as postgresql.service, which only groups its database clusters. Returns false if systemd did not respond.</summary>
-    private async Task<bool> FindPartsAsync(string[] parts, CancellationToken cancellationToken)
+    private async Task<bool> FindPartOfUnitsAsync(string[] parts, CancellationToken cancellationToken)
     {
         if (parts.Length == 0) return true;
         var (exitStatus, text) = await QueryAsync(SystemdService.BuildStatesQuery(parts), cancellationToken);
         if (exitStatus is not { IsSuccess: true }) return false;
-        string[] running = [.. parts.Zip(UnitProperties.Parse(text, parts.Length)).Where(static part => SystemdService.IsUp(part.Second.GetValueOrDefault("ActiveState", ""))).Select(static part => part.First)];
+        string[] running = [.. parts.Zip(UnitProperties.Parse(text, parts.Length)).Where(static part => SystemdService.IsRunningOrStarting(part.Second.GetValueOrDefault("ActiveState", ""))).Select(static part => part.First)];
         if (running.Length > 0) _service = _service.AsSystemdUnit(running);
         if (_service.ImmediateStopCommand is null) return true;   // The script stops the service, not systemd.
         // Track all parts, not only the running ones: a restarted keeper may find them stopping, or failed during their stop.
         var isKnown = true;
-        foreach (var part in parts) isKnown &= await _units.RefreshAsync(part, cancellationToken) is not null;
+        foreach (var part in parts) isKnown &= await _unitStopper.RefreshUnitSnapshotAsync(part, cancellationToken) is not null;
         return isKnown;
     }
 
@@ -276,21 +276,21 @@ internal sealed class ServiceResource : IResource
         if (mustForce)
         {
             KillAll();
-            await _units.ForceAsync();
+            await _unitStopper.ForceStopAsync();
         }
 
-        var (process, stopping) = Run(_service.StopCommand, Output.Log.Path);
-        if (mustForce) await ForceUntilStoppedAsync(stopping);
-        else await Task.WhenAll(BypassQueueIfSlowAsync(stopping), WaitForExitAsync(stopping, remaining));
+        var (process, stopping) = SpawnCommand(_service.StopCommand, Output.LogPipe.Path);
+        if (mustForce) await KillUntilStoppedAsync(stopping);
+        else await Task.WhenAll(BypassJobQueueIfSlowAsync(stopping), WaitForExitAsync(stopping, remaining));
         var hasEnded = stopping.IsCompleted;
         if (!hasEnded && mustForce)
         {
-            Kill(process);
+            KillProcessGroup(process);
             if (_cleanupTimeout * 2 <= CleanupTimeoutMax) _cleanupTimeout *= 2;
         }
 
-        if (!hasEnded && mustForce && _units.IsStopCommandRunning) return false;   // systemd limits the stop command with TimeoutStopSec=.
-        if (hasEnded && WasCutShort(await stopping, mustForce)) return false;
+        if (!hasEnded && mustForce && _unitStopper.IsStopCommandRunning) return false;   // systemd limits the stop command with TimeoutStopSec=.
+        if (hasEnded && WasStopInterrupted(await stopping, mustForce)) return false;
         var status = hasEnded
             ? await _service.ConfirmStopAsync(
                 new StopAttempt(await stopping, mustForce, RanBeforeStart), () => QueryStatusAsync(CancellationToken.None))
@@ -305,11 +305,11 @@ internal sealed class ServiceResource : IResource
         // A masked script does nothing. A service with processes is stopped by killing them next; one without, such as a mount, stays active.
         if (isMasked && (HasProcesses || _hadProcesses)) return true;
         if (!mustForce) return false;
-        throw new ResourceException(isMasked ? $"{_service.Name} cannot stop what it started: {MaskedMessage}" : $"the stop failed: {_service.Name} {status.Description}{Output.Log.LastOutputSuffix}");
+        throw new ResourceException(isMasked ? $"{_service.Name} cannot stop what it started: {MaskedMessage}" : $"the stop failed: {_service.Name} {status.Description}{Output.LogPipe.LastOutputSuffix}");
     }
 
     /// <summary>Returns whether a stop command was interrupted and must be repeated regardless of the status, because it may have done only part of its work.</summary>
-    private bool WasCutShort(ExitStatus exitStatus, bool wasForced)
+    private bool WasStopInterrupted(ExitStatus exitStatus, bool wasForced)
     {
         // Repeat only once: a script that stops its service with killall may kill itself every time.
         var isFirstKill = exitStatus.ExitCode is null && !_wasStopKilled;
@@ -323,36 +323,36 @@ internal sealed class ServiceResource : IResource
     {
         if (!_service.HasReliableStatus) return null;
         await FindUnitOnceAsync(CancellationToken.None);
-        return _unitLookup is null ? $"systemd did not report which units belong to {_service.Name}" : await _units.GetUnconfirmedStopReasonAsync();
+        return _unitLookup is null ? $"systemd did not report which units belong to {_service.Name}" : await _unitStopper.GetUnconfirmedStopReasonAsync();
     }
 
     /// <summary>Bypasses systemd's job queue if the stop is slow. At shutdown, systemd queues the unit's stop behind the daemon's, while the daemon waits for the unit: a deadlock.</summary>
-    private async Task BypassQueueIfSlowAsync(Task stopping)
+    private async Task BypassJobQueueIfSlowAsync(Task stopping)
     {
-        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(BypassQueueAfter)) != stopping) await BypassQueueAsync();
+        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(JobQueueBypassDelay)) != stopping) await BypassJobQueueAsync();
     }
 
-    private async Task BypassQueueAsync()
+    private async Task BypassJobQueueAsync()
     {
         // The original stop command returns when this one completes.
-        if (_service.ImmediateStopCommand is { } immediateStop && (await QueryStatusAsync(CancellationToken.None)).HasQueuedJob) _ = Run(immediateStop, Output.Log.Path);
+        if (_service.ImmediateStopCommand is { } immediateStop && (await QueryStatusAsync(CancellationToken.None)).HasQueuedJob) _ = SpawnCommand(immediateStop, Output.LogPipe.Path);
     }
 
     /// <summary>Repeatedly kills the unit's processes until the stop command returns. Until systemd has processed the stop, it may restart what was killed.</summary>
-    private async Task ForceUntilStoppedAsync(Task stopping)
+    private async Task KillUntilStoppedAsync(Task stopping)
     {
         var since = TimeProvider.System.GetTimestamp();
         var hasBypassedQueue = false;
         while (!stopping.IsCompleted && TimeProvider.System.GetElapsedTime(since) < _cleanupTimeout)
         {
-            await _units.ForceAsync();
-            if (!hasBypassedQueue && TimeProvider.System.GetElapsedTime(since) >= BypassQueueAfter)
+            await _unitStopper.ForceStopAsync();
+            if (!hasBypassedQueue && TimeProvider.System.GetElapsedTime(since) >= JobQueueBypassDelay)
             {
                 hasBypassedQueue = true;
-                await BypassQueueAsync();
+                await BypassJobQueueAsync();
             }
 
-            await Task.WhenAny(stopping, Task.Delay(hasBypassedQueue ? BypassQueueAfter : KillRetryInterval));
+            await Task.WhenAny(stopping, Task.Delay(hasBypassedQueue ? JobQueueBypassDelay : KillRetryInterval));
         }
     }
 
@@ -381,13 +381,13 @@ internal sealed class ServiceResource : IResource
     private async Task<(ExitStatus? How, string Text)> QueryAsync(IReadOnlyList<string> command, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.IsCancellationRequested ? default : _forceStop.Token);
-        var status = await Output.Queries.RunAsync(_children, new SpawnRequest(command, "/", _environment, Group: _group), TimeSpan.FromMilliseconds(_timeouts.CheckTimeoutMs), cancellationToken: end.Token);
+        var status = await Output.QueryPipe.RunAsync(_children, new SpawnRequest(command, "/", _environment, Group: _cgroup), TimeSpan.FromMilliseconds(_timeouts.CheckTimeoutMs), cancellationToken: end.Token);
         cancellationToken.ThrowIfCancellationRequested();
         return status;
     }
 
-    private (ProcessKey Process, Task<ExitStatus> Ended) Run(IReadOnlyList<string> command, string output) => _children.Start(new SpawnRequest(command, "/", _environment, output, _group));
+    private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command, string output) => _children.Start(new SpawnRequest(command, "/", _environment, output, _cgroup));
 
     /// <summary>Kills a command together with its process group.</summary>
-    private static void Kill(ProcessKey process) => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
+    private static void KillProcessGroup(ProcessKey process) => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
 }

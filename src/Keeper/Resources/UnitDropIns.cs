@@ -7,8 +7,8 @@ namespace Membership.Keeper.Resources;
 /// <param name="directory">The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.</param>
 internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log)
 {
-    private const string Daemon = "membershipd.service";
-    private const int NameMax = 200;
+    private const string DaemonUnitName = "membershipd.service";
+    private const int FileNameLengthMax = 200;
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
@@ -16,13 +16,13 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private static readonly TimeSpan OrderCheckInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The drop-in's file name. systemd applies drop-ins from all directories in name order, so the prefix makes this one apply last.</summary>
-    private readonly string _name = $"zz{Tail(directory.Replace('/', '-'))}.conf";
+    private readonly string _fileName = $"zz{KeepNameTail(directory.Replace('/', '-'))}.conf";
 
     private SortedSet<string> _appliedUnits = new(StringComparer.Ordinal);
     private SortedSet<string> _previousUnits = new(StringComparer.Ordinal);
-    private bool _isFirst = true;
+    private bool _isFirstUpdate = true;
     private bool _mustReload;
-    private long? _orderedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
+    private long? _orderCheckedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
     private HashSet<string> _loggedWarnings = [];   // The ordering warnings that were already logged.
 
     /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
@@ -32,25 +32,25 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         var current = new SortedSet<string>(units.Where(IsValidUnitName), StringComparer.Ordinal);
         SortedSet<string> wanted = new(current.Union(_previousUnits), StringComparer.Ordinal);
         _previousUnits = current;
-        var isOrderCurrent = wanted.Count == 0 || (_orderedAt is { } at && TimeProvider.System.GetElapsedTime(at) < OrderCheckInterval);
-        if (!_isFirst && !_mustReload && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
+        var isOrderCurrent = wanted.Count == 0 || (_orderCheckedAt is { } at && TimeProvider.System.GetElapsedTime(at) < OrderCheckInterval);
+        if (!_isFirstUpdate && !_mustReload && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
         try
         {
             using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "units.answer"));
             if (await FindUnitDirectoryAsync(outputPipe) is not { } unitDirectory)
             {
-                _isFirst = wanted.Count > 0;   // With no units, there is no need to query systemd again.
+                _isFirstUpdate = wanted.Count > 0;   // With no units, there is no need to query systemd again.
                 return;
             }
 
             _mustReload |= await WriteAsync(unitDirectory, wanted, outputPipe);
-            (_isFirst, _appliedUnits) = (false, wanted);
-            if (_mustReload) _mustReload = !await ReloadAsync(outputPipe);
+            (_isFirstUpdate, _appliedUnits) = (false, wanted);
+            if (_mustReload) _mustReload = !await ReloadSystemdAsync(outputPipe);
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
-            if (_isFirst) log.WriteLine($"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
-            (_isFirst, _appliedUnits, _orderedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
+            if (_isFirstUpdate) log.WriteLine($"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
+            (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     /// <summary>Returns systemd's runtime unit directory, or null if the host does not run systemd or systemd does not respond.</summary>
     private async Task<string?> FindUnitDirectoryAsync(CommandOutputPipe outputPipe)
     {
-        if (!File.Exists(SystemdService.Program)) return null;
+        if (!File.Exists(SystemdService.SystemctlPath)) return null;
         var searchPaths = await RunSystemctlAsync(outputPipe, "show", "--property=UnitPath", "--value");
         return searchPaths?.Split(' ').FirstOrDefault(static candidate => candidate.StartsWith("/run/", StringComparison.Ordinal) && (candidate.EndsWith("/systemd/system", StringComparison.Ordinal) || candidate.EndsWith("/systemd/user", StringComparison.Ordinal)));
     }
@@ -84,7 +84,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private async Task<bool> WriteAsync(string unitDirectory, SortedSet<string> wanted, CommandOutputPipe outputPipe)
     {
         var isChanged = false;
-        foreach (var path in Directory.Exists(unitDirectory) ? Directory.GetFiles(unitDirectory, _name, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }) : [])
+        foreach (var path in Directory.Exists(unitDirectory) ? Directory.GetFiles(unitDirectory, _fileName, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }) : [])
         {
             var candidate = Path.GetDirectoryName(path)!;   // A file always has a parent directory.
             if (wanted.Contains(Path.GetFileNameWithoutExtension(candidate))) continue;
@@ -94,15 +94,15 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         }
 
         if (wanted.Count == 0) return isChanged;
-        var order = await UnitOrder.ReadAsync(wanted, Daemon, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
-        _orderedAt = order is null ? null : TimeProvider.System.GetTimestamp();
+        var order = await SystemdUnitOrdering.ReadAsync(wanted, DaemonUnitName, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
+        _orderCheckedAt = order is null ? null : TimeProvider.System.GetTimestamp();
         if (order is not null) WarnAboutOrderCycles(wanted, order);
         var known = UnitProperties.Parse(await RunSystemctlAsync(outputPipe, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
         foreach (var (unit, properties) in wanted.Zip(known))
         {
-            var path = Path.Combine(unitDirectory, $"{unit}.d", _name);
+            var path = Path.Combine(unitDirectory, $"{unit}.d", _fileName);
             if (order is null && File.Exists(path)) continue;   // Keep the file while the ordering is unknown. The next call queries again.
-            var text = BuildDropIn(unit, hasOrder: order is not null && order.FindPathFrom(unit) is null);
+            var text = BuildDropIn(unit, hasOrder: order is not null && order.FindAfterChainToTarget(unit) is null);
             if (!File.Exists(path) || await File.ReadAllTextAsync(path) != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
@@ -110,18 +110,18 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
                 isChanged = true;
             }
             else isChanged |= properties.ContainsKey("Id")
-                && !properties.GetValueOrDefault("DropInPaths", "").Contains(_name, StringComparison.Ordinal);
+                && !properties.GetValueOrDefault("DropInPaths", "").Contains(_fileName, StringComparison.Ordinal);
         }
 
         return isChanged;
     }
 
-    private void WarnAboutOrderCycles(SortedSet<string> units, UnitOrder order)
+    private void WarnAboutOrderCycles(SortedSet<string> units, SystemdUnitOrdering order)
     {
         HashSet<string> warnings =
         [
-            .. units.Select(order.FindPathFrom).OfType<IReadOnlyList<string>>().Select(static path =>
-                $"unit {path[0]} cannot be ordered before {Daemon}, because it is configured to start after it ({string.Join(" after ", path)}). "
+            .. units.Select(order.FindAfterChainToTarget).OfType<IReadOnlyList<string>>().Select(static path =>
+                $"unit {path[0]} cannot be ordered before {DaemonUnitName}, because it is configured to start after it ({string.Join(" after ", path)}). "
                 + "At shutdown, systemd will stop it before the cluster does, ignoring the cluster's stop order. Remove that After= dependency from the unit"),
         ];
         foreach (var warning in warnings.Except(_loggedWarnings)) log.WriteLine(warning);
@@ -133,21 +133,21 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
-            + (hasOrder ? $"Before={Daemon}\n" : "")
+            + (hasOrder ? $"Before={DaemonUnitName}\n" : "")
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? "[Service]\nRestart=no\n" : "");
     }
 
-    private async Task<bool> ReloadAsync(CommandOutputPipe outputPipe)
+    private async Task<bool> ReloadSystemdAsync(CommandOutputPipe outputPipe)
     {
         log.WriteLine($"reloading systemd to apply drop-ins for the cluster's units: {(_appliedUnits.Count == 0 ? "none" : string.Join(", ", _appliedUnits))}");
         return await RunSystemctlAsync(outputPipe, "daemon-reload") is not null;
     }
 
     /// <summary>Runs systemctl with the given arguments and returns its output, or null if it fails.</summary>
-    private Task<string?> RunSystemctlAsync(CommandOutputPipe outputPipe, params string[] arguments) => SystemdService.QueryAsync(outputPipe, children, [SystemdService.Program, .. arguments], CommandTimeout);
+    private Task<string?> RunSystemctlAsync(CommandOutputPipe outputPipe, params string[] arguments) => SystemdService.QueryAsync(outputPipe, children, [SystemdService.SystemctlPath, .. arguments], CommandTimeout);
 
     /// <summary>Returns whether a unit name is valid according to systemd.unit(5). Only valid names may be used in a file path.</summary>
     private static bool IsValidUnitName(string unit) => unit.Length is > 0 and < 256 && unit[0] != '.' && unit.All(static character => char.IsAsciiLetterOrDigit(character) || character is ':' or '-' or '_' or '.' or '\\' or '@');
 
-    private static string Tail(string text) => text.Length > NameMax ? text[^NameMax..] : text;
+    private static string KeepNameTail(string text) => text.Length > FileNameLengthMax ? text[^FileNameLengthMax..] : text;
 }

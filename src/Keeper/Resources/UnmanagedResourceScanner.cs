@@ -41,7 +41,7 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
     public Task RemoveDropInsAsync() => _dropIns.RemoveAllAsync();
 
     private IEnumerable<string> FindConfiguredAddresses(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        targets.Where(each => each.Type == "ip" && TryParse(() => IpSettings.Parse(each.Settings)) is ({ } address, _, _) && interfaces.FindOwner(address) is not null).Select(static each => each.Name);
+        targets.Where(each => each.Type == "ip" && TryParse(() => IpSettings.Parse(each.Settings)) is ({ } address, _, _) && interfaces.FindInterfaceWithAddress(address) is not null).Select(static each => each.Name);
 
     private static List<(string Name, string Unit)> GetUnits(IEnumerable<KeeperCommand.AddScanTarget> resources) =>
         [.. resources.Where(static each => each.Type == "systemd").Select(each => (each.Name, TryParse(() => SystemdSettings.Parse(each.Settings))?.Unit)).Where(static each => each.Unit is not null).Select(static each => (each.Name, each.Unit!))];
@@ -53,7 +53,7 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
         if (units.Count == 0) return ([], []);
         var states = await QueryStatesAsync(units.Select(static each => each.Unit), units.Count, outputPipe);
         var triggers = states.SelectMany(GetTriggers).Distinct().ToList();
-        var activeTriggers = triggers.Count == 0 ? [] : triggers.Zip(await QueryStatesAsync(triggers, triggers.Count, outputPipe)).Where(static each => SystemdService.IsUp(each.Second.GetValueOrDefault("ActiveState", ""))).Select(static each => each.First).ToHashSet();
+        var activeTriggers = triggers.Count == 0 ? [] : triggers.Zip(await QueryStatesAsync(triggers, triggers.Count, outputPipe)).Where(static each => SystemdService.IsRunningOrStarting(each.Second.GetValueOrDefault("ActiveState", ""))).Select(static each => each.First).ToHashSet();
         List<ScanWarning> warnings = [];
         foreach (var ((name, unit), state) in units.Zip(states))
         {
@@ -61,7 +61,7 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
             warnings.AddRange(GetTriggers(state).Where(activeTriggers.Contains).Select(trigger => new ScanWarning(name, AutoStartKind, $"unit {unit} is also triggered by {trigger}, but only the cluster may start it", $"systemctl disable --now {trigger}")));
         }
 
-        return (units.Where((_, index) => SystemdService.IsUp(states[index].GetValueOrDefault("ActiveState", ""))).Select(static each => each.Name), warnings);
+        return (units.Where((_, index) => SystemdService.IsRunningOrStarting(states[index].GetValueOrDefault("ActiveState", ""))).Select(static each => each.Name), warnings);
     }
 
     private async Task<IReadOnlyList<IReadOnlyDictionary<string, string>>> QueryStatesAsync(IEnumerable<string> units, int count, CommandOutputPipe outputPipe) =>

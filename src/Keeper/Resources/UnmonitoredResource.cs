@@ -6,7 +6,7 @@ namespace Membership.Keeper.Resources;
 /// <param name="isStartUnfinished">Whether no keeper has seen the start succeed. This matters only when the resource is adopted.</param>
 internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinished) : IResource
 {
-    public TimeSpan? CheckInterval => null;
+    public TimeSpan? HealthCheckInterval => null;
 
     public TimeSpan StartTimeout => service.StartTimeout;
 
@@ -27,7 +27,7 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
         if (isStartUnfinished) throw new ResourceException("the keeper exited while the service was starting, and with monitor: false the result is unknown");
     }
 
-    public Task<HealthCheckResult> CheckAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
+    public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
     public Task StopAsync(TimeSpan timeout) => service.StopAsync(timeout);
 

@@ -9,7 +9,7 @@ namespace Membership.Keeper.Watchdog;
 internal sealed class HostQueries(string pipe, ChildProcesses children)
 {
     /// <summary>Returns how many descriptors systemd stores for the keeper's unit, or null if systemd does not respond or there is no unit.</summary>
-    public Task<string?> CountStoredDescriptorsAsync() => UnitJobs.QueryPropertyAsync("NFileDescriptorStore", RunAsync);
+    public Task<string?> CountStoredDescriptorsAsync() => UnitJobQuery.QueryPropertyAsync("NFileDescriptorStore", RunAsync);
 
     /// <summary>Returns the hypervisor that could pause this host, such as <c>kvm</c>, or null if the host is not a virtual machine.</summary>
     /// <exception cref="ResourceException">The query got no response and should be retried.</exception>
@@ -32,7 +32,7 @@ internal sealed class HostQueries(string pipe, ChildProcesses children)
         try
         {
             using var outputPipe = new CommandOutputPipe(pipe);
-            return await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobs.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null;
+            return await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null;
         }
         catch (ResourceException)
         {

@@ -48,5 +48,5 @@ internal interface IWatchdog
 internal sealed record WatchdogTraits(string Identity, bool IsAlarmOnly, bool OutlivesClose, bool IsNoWayOut)
 {
     /// <summary>Whether this is the <c>softdog</c> driver, a kernel timer that cannot reset the host if the kernel itself hangs.</summary>
-    public bool IsSoftware => Identity == "Software Watchdog";
+    public bool IsSoftdog => Identity == "Software Watchdog";
 }

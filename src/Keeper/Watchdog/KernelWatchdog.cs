@@ -7,17 +7,17 @@ namespace Membership.Keeper.Watchdog;
 /// <summary>A Linux watchdog device (Documentation/watchdog/watchdog-api.rst). This is the only class that accesses one.</summary>
 internal sealed unsafe partial class KernelWatchdog : IWatchdog
 {
-    private const nuint GetSupport = 0x80285700;
-    private const nuint SetTimeout = 0xC0045706;
-    private const nuint GetTimeout = 0x80045707;
-    private const nuint SetPretimeout = 0xC0045708;
-    private const nuint GetPretimeout = 0x80045709;
+    private const nuint GetSupportIoctl = 0x80285700;
+    private const nuint SetTimeoutIoctl = 0xC0045706;
+    private const nuint GetTimeoutIoctl = 0x80045707;
+    private const nuint SetPretimeoutIoctl = 0xC0045708;
+    private const nuint GetPretimeoutIoctl = 0x80045709;
 
     private const int IdentityBytes = 32;
 
     /// <summary>The "magic close" byte: closing the device right after writing it stops the watchdog. Any other byte feeds it.</summary>
-    private const byte MagicClose = (byte)'V';
-    private const byte KeepAlive = 0;
+    private const byte MagicCloseByte = (byte)'V';
+    private const byte KeepAliveByte = 0;
 
     private KernelWatchdog(int descriptor, WatchdogTraits traits) => (Descriptor, Traits) = (descriptor, traits);
 
@@ -30,7 +30,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         get
         {
             int seconds;
-            return Ioctl(Descriptor, GetTimeout, &seconds) == 0 ? TimeSpan.FromSeconds(seconds) : null;
+            return Ioctl(Descriptor, GetTimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(seconds) : null;
         }
     }
 
@@ -39,7 +39,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         get
         {
             int seconds;
-            return Ioctl(Descriptor, GetPretimeout, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
+            return Ioctl(Descriptor, GetPretimeoutIoctl, &seconds) == 0 ? TimeSpan.FromSeconds(Math.Max(seconds, 0)) : TimeSpan.Zero;
         }
     }
 
@@ -48,8 +48,8 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     public static KernelWatchdog FromDescriptor(int descriptor)
     {
         var path = new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? "?";
-        Support support;
-        if (Ioctl(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, ReadTraits(support, path));
+        DriverCapabilities support;
+        if (Ioctl(descriptor, GetSupportIoctl, &support) == 0) return new KernelWatchdog(descriptor, ReadTraits(support, path));
         var errno = Libc.Errno;
         _ = Libc.Close(descriptor);
         throw new ResourceException($"{path} is not a watchdog device: {Libc.Describe(errno)}");
@@ -58,24 +58,24 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     public bool TrySetTimeout(TimeSpan timeout)
     {
         var seconds = (int)timeout.TotalSeconds;
-        return Ioctl(Descriptor, SetTimeout, &seconds) == 0;
+        return Ioctl(Descriptor, SetTimeoutIoctl, &seconds) == 0;
     }
 
     public void DisablePretimeout()
     {
         var seconds = 0;
-        _ = Ioctl(Descriptor, SetPretimeout, &seconds);
+        _ = Ioctl(Descriptor, SetPretimeoutIoctl, &seconds);
     }
 
-    public bool Feed() => Write(KeepAlive);
+    public bool Feed() => Write(KeepAliveByte);
 
     public void Disarm()
     {
-        _ = Write(MagicClose);
+        _ = Write(MagicCloseByte);
         _ = Libc.Close(Descriptor);
     }
 
-    private static WatchdogTraits ReadTraits(Support support, string path)
+    private static WatchdogTraits ReadTraits(DriverCapabilities support, string path)
     {
         var identity = new ReadOnlySpan<byte>(support.Identity, IdentityBytes);
         var end = identity.IndexOf((byte)0);
@@ -86,7 +86,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
 
     /// <summary>The layout of <c>struct watchdog_info</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    private struct Support
+    private struct DriverCapabilities
     {
         public uint Options;
         public uint FirmwareVersion;

@@ -7,10 +7,10 @@ namespace Membership.Keeper.Watchdog;
 /// <param name="store">Keeps the device open while no keeper is running.</param>
 /// <param name="detectHypervisor">Returns the hypervisor that could pause this host, or null if there is none.</param>
 /// <param name="stateFile">The path of the file that records the armed watchdog for the next keeper.</param>
-internal sealed class WatchdogController(IWatchdogProvider watchdogs, DescriptorStore store, Func<Task<string?>> detectHypervisor, string stateFile, KeeperLog log)
+internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDescriptorStore store, Func<Task<string?>> detectHypervisor, string stateFile, KeeperLog log)
 {
     /// <summary>The feed interval. It is short, so that nearly the whole watchdog timeout is available for a keeper restart.</summary>
-    private const int FeedMilliseconds = 1000;
+    private const int FeedIntervalMs = 1000;
 
     private const string NoWatchdogMessage = "no watchdog is armed on this node";
 
@@ -19,17 +19,17 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     /// <summary>Guards access to the device. Its holder must not wait for anything else.</summary>
     private readonly Lock _gate = new();
     private readonly WakeSignal _armedSignal = new();
-    private IWatchdog? _armed;
+    private IWatchdog? _armedWatchdog;
 
     private string? _device;   // The armed device's path. This field and the next belong to the task that applies commands.
-    private bool? _isStored = false;   // Whether systemd stores the descriptor. Null while the request is unconfirmed.
+    private bool? _isStoredInSystemd = false;   // Whether systemd stores the descriptor. Null while the request is unconfirmed.
     private long _reliableTimeoutMs;
-    private string _lastLogged = NoWatchdogMessage;   // Most hosts have no watchdog, which is not worth logging on every connection.
+    private string _lastLoggedMessage = NoWatchdogMessage;   // Most hosts have no watchdog, which is not worth logging on every connection.
     private volatile bool _isShuttingDown;   // Set at shutdown: a watchdog armed after that would never be fed.
-    private Task _applying = Task.CompletedTask;
-    private TaskCompletionSource _superseded = new(TaskCreationOptions.RunContinuationsAsynchronously);   // Completing this ends the retries of the previous command.
+    private Task _applyCommandTask = Task.CompletedTask;
+    private TaskCompletionSource _commandSuperseded = new(TaskCreationOptions.RunContinuationsAsynchronously);   // Completing this ends the retries of the previous command.
     private Func<bool> _hasLease = static () => false;
-    private Func<bool> _hasNoExclusive = static () => false;
+    private Func<bool> _hasNoExclusiveResource = static () => false;
 
     /// <summary>The watchdog timeout in milliseconds that other nodes may rely on, or 0 if there is none. Sent as <see cref="KeeperEvent.Inventory.WatchdogMs"/>.</summary>
     public long ReliableTimeoutMs => Volatile.Read(ref _reliableTimeoutMs);
@@ -40,7 +40,7 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     /// <param name="hasNoExclusive">Returns whether no exclusive resource remains on this node.</param>
     public void Start(int? inherited, Func<bool> hasLease, Func<bool> hasNoExclusive)
     {
-        (_hasLease, _hasNoExclusive) = (hasLease, hasNoExclusive);
+        (_hasLease, _hasNoExclusiveResource) = (hasLease, hasNoExclusive);
         if (inherited is { } descriptor) Adopt(descriptor);
         new Thread(RunFeeder) { IsBackground = true, Name = "watchdog" }.Start();
     }
@@ -50,11 +50,11 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     public void HandleCommand(KeeperCommand.ConfigureWatchdog command, Action<KeeperEvent.WatchdogStatus> report)
     {
         if (_isShuttingDown) return;
-        _superseded.TrySetResult();
-        _superseded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var (earlier, superseded) = (_applying, _superseded.Task);
-        _applying = Task.Run(() => ApplyWithRetriesAsync(earlier, command, report, superseded));   // Calls to systemd and the driver can be slow.
-        _applying.StopOnFailure("arming the watchdog");
+        _commandSuperseded.TrySetResult();
+        _commandSuperseded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (earlier, superseded) = (_applyCommandTask, _commandSuperseded.Task);
+        _applyCommandTask = Task.Run(() => ApplyWithRetriesAsync(earlier, command, report, superseded));   // Calls to systemd and the driver can be slow.
+        _applyCommandTask.StopProcessOnFailure("arming the watchdog");
     }
 
     /// <summary>Prepares for the keeper's exit. The watchdog is disarmed if no exclusive resource remains and no next keeper will adopt it.</summary>
@@ -62,12 +62,12 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     public async Task ShutDownAsync(bool isPermanent)
     {
         _isShuttingDown = true;
-        _superseded.TrySetResult();
-        await _applying;
-        if (_armed is not { } armed) return;
-        if (_hasNoExclusive() && (isPermanent || _isStored is false))
+        _commandSuperseded.TrySetResult();
+        await _applyCommandTask;
+        if (_armedWatchdog is not { } armed) return;
+        if (_hasNoExclusiveResource() && (isPermanent || _isStoredInSystemd is false))
         {
-            if (_isStored is not false) await store.ReleaseAsync();   // If this fails, the watchdog stops when systemd has finished stopping the unit.
+            if (_isStoredInSystemd is not false) await store.ReleaseAsync();   // If this fails, the watchdog stops when systemd has finished stopping the unit.
             Disarm();
         }
         else if (isPermanent) log.WriteLine($"{_device} stays armed because an exclusive resource may still be running: this host will be reset in {armed.Timeout?.TotalSeconds} s");
@@ -78,9 +78,9 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
         try
         {
             var earlier = ArmedWatchdog.Read(stateFile);
-            (_armed, _device, _isStored) = (watchdogs.Adopt(descriptor), earlier?.Device ?? "the previous keeper's watchdog", true);
-            WatchdogTimeout.Repair(_armed);
-            if (earlier is { IsProof: true }) SetReliableTimeout(_armed.Timeout);
+            (_armedWatchdog, _device, _isStoredInSystemd) = (watchdogs.Adopt(descriptor), earlier?.Device ?? "the previous keeper's watchdog", true);
+            WatchdogTimeout.PrepareAdoptedWatchdog(_armedWatchdog);
+            if (earlier is { IsProof: true }) SetReliableTimeout(_armedWatchdog.Timeout);
             log.WriteLine($"continuing to feed {_device}");
         }
         catch (ResourceException e)
@@ -94,17 +94,17 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
         var isFed = true;
         while (true)
         {
-            if (Volatile.Read(ref _armed) is null) _armedSignal.Wait();
+            if (Volatile.Read(ref _armedWatchdog) is null) _armedSignal.Wait();
             var wasFed = isFed;
-            isFed = (_hasLease() || _hasNoExclusive()) && Feed();
-            if (isFed != wasFed) log.WriteLine(isFed ? "the watchdog is being fed again" : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, or the driver failed. This host will be reset in {_armed?.Timeout?.TotalSeconds} s");
-            _armedSignal.Wait(FeedMilliseconds);
+            isFed = (_hasLease() || _hasNoExclusiveResource()) && Feed();
+            if (isFed != wasFed) log.WriteLine(isFed ? "the watchdog is being fed again" : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, or the driver failed. This host will be reset in {_armedWatchdog?.Timeout?.TotalSeconds} s");
+            _armedSignal.Wait(FeedIntervalMs);
         }
     }
 
     private bool Feed()
     {
-        lock (_gate) return _armed?.Feed() ?? true;
+        lock (_gate) return _armedWatchdog?.Feed() ?? true;
     }
 
     private async Task ApplyWithRetriesAsync(Task earlier, KeeperCommand.ConfigureWatchdog command, Action<KeeperEvent.WatchdogStatus> report, Task superseded)
@@ -116,8 +116,8 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
             SetReliableTimeout(TimeSpan.FromMilliseconds(status.WatchdogMs));
             if (status != reported)
             {
-                if (status.Reason != _lastLogged) log.WriteLine(status.Reason);
-                _lastLogged = status.Reason;
+                if (status.Reason != _lastLoggedMessage) log.WriteLine(status.Reason);
+                _lastLoggedMessage = status.Reason;
                 report(status);
             }
 
@@ -129,15 +129,15 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     /// <summary>Makes one attempt to apply a watchdog command. The result is final if retrying on this host cannot change it.</summary>
     private async Task<(KeeperEvent.WatchdogStatus Status, bool IsFinal)> ApplyOnceAsync(KeeperCommand.ConfigureWatchdog command)
     {
-        if (_armed is { } other && _device != command.Device && await DisarmOrExplainAsync(other) is { } reason) return (new KeeperEvent.WatchdogStatus(0, reason), other.Traits.IsNoWayOut);
+        if (_armedWatchdog is { } other && _device != command.Device && await DisarmOrExplainAsync(other) is { } reason) return (new KeeperEvent.WatchdogStatus(0, reason), other.Traits.IsNoWayOut);
         if (command.Device is not { } device) return (new KeeperEvent.WatchdogStatus(0, NoWatchdogMessage), true);
         try
         {
-            var armed = _armed ?? Arm(device);
-            var (timeout, grace) = (armed.Timeout, WatchdogTimeout.GetGracePeriod(armed));
+            var armed = _armedWatchdog ?? Arm(device);
+            var (timeout, grace) = (armed.Timeout, WatchdogTimeout.GetTimeToFirstAction(armed));
             if ((grace is null || grace < WatchdogEligibility.TimeoutMin) && !armed.Traits.IsNoWayOut)
             {
-                if (_isStored is not false && !await store.ReleaseAsync())
+                if (_isStoredInSystemd is not false && !await store.ReleaseAsync())
                     throw new ResourceException($"{device} stays armed: systemd has not released it yet");
                 Disarm();   // With such a short timeout, the host would be reset during a keeper restart.
                 return (new KeeperEvent.WatchdogStatus(0, $"{device} ({armed.Traits.Identity}) is not used: it does not support a timeout of {WatchdogEligibility.TimeoutMin.TotalSeconds} s, which a keeper restart may need"), true);
@@ -162,8 +162,8 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     /// <summary>Returns why other nodes cannot rely on the watchdog for self-fencing, or null if they can. The result is not final while a query about the host is unanswered.</summary>
     private async Task<(string? IneligibleReason, bool IsFinal)> CheckEligibilityAsync(IWatchdog armed, TimeSpan? grace, bool isTrusted)
     {
-        if (_isStored is not true) _isStored = await store.StoreAsync(armed.Descriptor);
-        if (_isStored is not { } isStored) return ("systemd has not yet confirmed that it keeps the device open; retrying", false);
+        if (_isStoredInSystemd is not true) _isStoredInSystemd = await store.StoreAsync(armed.Descriptor);
+        if (_isStoredInSystemd is not { } isStored) return ("systemd has not yet confirmed that it keeps the device open; retrying", false);
         try
         {
             return (WatchdogEligibility.GetIneligibleReason(armed.Traits, grace, isStored, isStored && !isTrusted ? await detectHypervisor() : null, isTrusted), true);
@@ -178,8 +178,8 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     private async Task<string?> DisarmOrExplainAsync(IWatchdog armed)
     {
         if (armed.Traits.IsNoWayOut) return $"{_device} is fed until this host reboots, because its driver cannot stop it (nowayout)";
-        if (!_hasNoExclusive()) return $"{_device} stays armed until all exclusive resources on this node have stopped";
-        if (_isStored is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd has not released it yet";
+        if (!_hasNoExclusiveResource()) return $"{_device} stays armed until all exclusive resources on this node have stopped";
+        if (_isStoredInSystemd is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd has not released it yet";
         Disarm();
         return null;
     }
@@ -187,10 +187,10 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
     private IWatchdog Arm(string device)
     {
         var armed = watchdogs.Open(device);
-        WatchdogTimeout.Set(armed);
-        (_device, _isStored) = (device, false);
+        WatchdogTimeout.SetShortestSafeTimeout(armed);
+        (_device, _isStoredInSystemd) = (device, false);
         SaveState(device, isReliable: false);
-        Volatile.Write(ref _armed, armed);
+        Volatile.Write(ref _armedWatchdog, armed);
         _armedSignal.Set();
         return armed;
     }
@@ -200,12 +200,12 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, Descriptor
         SetReliableTimeout(null);
         lock (_gate)
         {
-            _armed?.Disarm();
-            _armed = null;
+            _armedWatchdog?.Disarm();
+            _armedWatchdog = null;
         }
 
         log.WriteLine($"{_device} is disarmed");
-        (_device, _isStored) = (null, false);
+        (_device, _isStoredInSystemd) = (null, false);
         File.Delete(stateFile);
     }
 

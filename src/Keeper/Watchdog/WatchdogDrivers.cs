@@ -4,8 +4,8 @@ namespace Membership.Keeper.Watchdog;
 /// <param name="sysfs">The mount point of sysfs.</param>
 internal sealed class WatchdogDrivers(string sysfs)
 {
-    private const uint MagicClose = 0x0100;   // WDIOF_MAGICCLOSE
-    private const uint AlarmOnly = 0x0400;           // WDIOF_ALARMONLY
+    private const uint MagicCloseFlag = 0x0100;   // WDIOF_MAGICCLOSE
+    private const uint AlarmOnlyFlag = 0x0400;           // WDIOF_ALARMONLY
 
     /// <param name="identity">The driver's name from <c>struct watchdog_info</c>, which also provides <paramref name="options"/>.</param>
     /// <param name="device">The path of the device node, with symbolic links resolved.</param>
@@ -14,17 +14,17 @@ internal sealed class WatchdogDrivers(string sysfs)
         if (identity == "IPMI") return GetIpmiTraits(identity);
         // /dev/watchdog is an alias of watchdog0, unless its driver has no entry in /sys/class/watchdog.
         var folder = $"class/watchdog/{(Path.GetFileName(device) is var name && name == "watchdog" ? "watchdog0" : name)}";
-        var isNoWayOut = Read($"{folder}/identity") == identity.Trim() && Read($"{folder}/nowayout") == "1";
-        return new WatchdogTraits(identity, (options & AlarmOnly) != 0, (options & MagicClose) != 0, isNoWayOut);
+        var isNoWayOut = ReadSysfsFile($"{folder}/identity") == identity.Trim() && ReadSysfsFile($"{folder}/nowayout") == "1";
+        return new WatchdogTraits(identity, (options & AlarmOnlyFlag) != 0, (options & MagicCloseFlag) != 0, isNoWayOut);
     }
 
     /// <summary>Returns the traits of ipmi_watchdog from its module parameters. The driver reports no options, although only a magic close stops it.</summary>
     private WatchdogTraits GetIpmiTraits(string identity)
     {
         const string Parameters = "module/ipmi_watchdog/parameters";
-        var resets = Read($"{Parameters}/action") is "reset" or "power_cycle" or "power_off";
-        return new WatchdogTraits(identity, IsAlarmOnly: !resets, OutlivesClose: true, IsNoWayOut: Read($"{Parameters}/nowayout") is "Y" or "1");
+        var resets = ReadSysfsFile($"{Parameters}/action") is "reset" or "power_cycle" or "power_off";
+        return new WatchdogTraits(identity, IsAlarmOnly: !resets, OutlivesClose: true, IsNoWayOut: ReadSysfsFile($"{Parameters}/nowayout") is "Y" or "1");
     }
 
-    private string? Read(string file) => Path.Combine(sysfs, file) is var path && File.Exists(path) ? File.ReadAllText(path).Trim() : null;
+    private string? ReadSysfsFile(string file) => Path.Combine(sysfs, file) is var path && File.Exists(path) ? File.ReadAllText(path).Trim() : null;
 }

@@ -7,7 +7,7 @@ namespace Membership.Exploration.Cluster;
 public sealed class ClusterSuites : ISuiteProvider
 {
     /// <inheritdoc/>
-    public IEnumerable<Suite> All => Suites.Select(suite => suite.AsSuite);
+    public IEnumerable<ExplorationSuite> All => Suites.Select(suite => suite.AsSuite);
 
     internal static IReadOnlyList<ClusterSuite> Suites { get; } =
         [.. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All, .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All, .. ResourceOwnershipSuites.All, .. LockSuites.All];

@@ -17,18 +17,18 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     /// <summary>The interval of the client's main loop in nanoseconds: one eighth of a lease.</summary>
     private const long TickInterval = 110_000_000;
 
-    private readonly World _world;
+    private readonly SimulatedCluster _world;
     private readonly List<WantedLock> _wantedLocks = [];
     private readonly Queue<(int Generation, Action<MembershipNode> Word)> _toDaemon = new();
     private readonly Queue<Action> _fromDaemon = new();
     private uint _session;          // 0 if there is no session.
-    private int _generation = -1;   // The incarnation of the daemon that the client is connected to.
+    private int _daemonIncarnation = -1;   // The incarnation of the daemon that the client is connected to.
     private ulong _lastRequest;
-    private Instant _validUntil;
+    private Instant _leaseValidUntil;
     private long _frozenUntil;
     private bool _isEnding;
 
-    public ModelLockClient(World world, Host host, FencedStore store)
+    public ModelLockClient(SimulatedCluster world, SimulatedHost host, FencingTokenStore store)
     {
         (_world, Host, Store) = (world, host, store);
         host.StartLockClients(this);
@@ -36,13 +36,13 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     }
 
     /// <summary>The host that the client runs on and whose daemon it connects to.</summary>
-    public Host Host { get; }
+    public SimulatedHost Host { get; }
 
     /// <summary>The store that the client writes to while it holds a lock.</summary>
-    public FencedStore Store { get; }
+    public FencingTokenStore Store { get; }
 
     /// <inheritdoc/>
-    public int Grants { get; private set; }
+    public int GrantCount { get; private set; }
 
     /// <summary>The number of lock requests that were rejected because they would have deadlocked.</summary>
     public int DeadlockRejections { get; private set; }
@@ -51,10 +51,10 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     public bool IsFrozen => _world.Now < _frozenUntil;
 
     /// <inheritdoc/>
-    public LockMode? GetHeldMode(string name) => Host.LocalTime < _validUntil && _wantedLocks.Exists(wanted => wanted.Name == name && wanted.IsHeld) ? LockMode.Exclusive : null;
+    public LockMode? GetHeldMode(string name) => Host.LocalTime < _leaseValidUntil && _wantedLocks.Exists(wanted => wanted.Name == name && wanted.IsHeld) ? LockMode.Exclusive : null;
 
     /// <inheritdoc/>
-    public bool OwnsSession(Host daemon, uint session, int generation) => Host == daemon && _session == session && _generation == generation;
+    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) => Host == daemon && _session == session && _daemonIncarnation == generation;
 
     /// <summary>Requests an exclusive lock in addition to those already requested. The client keeps requesting it until <see cref="ReleaseLock"/> is called.</summary>
     public void RequestLock(string name)
@@ -68,8 +68,8 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     {
         if (_wantedLocks.Find(wanted => wanted.Name == name) is not { } wanted) return;
         _wantedLocks.Remove(wanted);
-        if (_session == 0 || wanted.Request == 0) return;
-        var (session, request) = (_session, wanted.Request);
+        if (_session == 0 || wanted.RequestId == 0) return;
+        var (session, request) = (_session, wanted.RequestId);
         Trace($"releases {name}");
         SendToDaemon(node => node.ReleaseLock(Host.LocalTime, session, request, Host));
     }
@@ -96,10 +96,10 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     {
         if (lockEvent.Session.Number != _session) return;
         if (lockEvent.Kind == LockEventKind.Lost) ResetSession();   // The daemon ends the whole session when any lock is lost.
-        if (_wantedLocks.Find(wanted => wanted.Request == lockEvent.Request && wanted.Request != 0) is not { } wanted) return;   // The lock was released in the meantime.
+        if (_wantedLocks.Find(wanted => wanted.RequestId == lockEvent.Request && wanted.RequestId != 0) is not { } wanted) return;   // The lock was released in the meantime.
         if (lockEvent.Kind == LockEventKind.Granted)
         {
-            wanted.Token = lockEvent.Token;
+            wanted.FencingToken = lockEvent.Token;
             UseGrantedLocks();
         }
         else if (lockEvent.Kind == LockEventKind.Deadlock)
@@ -118,28 +118,28 @@ internal sealed class ModelLockClient : ISimulatedLockClient
             return;
         }
 
-        foreach (var wanted in _wantedLocks.Where(static wanted => wanted.IsHeld)) Store.Write(this, wanted.Name, wanted.Token);
+        foreach (var wanted in _wantedLocks.Where(static wanted => wanted.IsHeld)) Store.Write(this, wanted.Name, wanted.FencingToken);
         if (HasLeaseExpired) CloseSession();
-        var isDaemonGone = _generation != Host.Generation || !Host.IsRunning;
+        var isDaemonGone = _daemonIncarnation != Host.DaemonGeneration || !Host.IsRunning;
         if (isDaemonGone && !_wantedLocks.Exists(static wanted => wanted.IsHeld)) OpenSession();   // Locks from the previous daemon stay usable until their lease expires.
         else if (!isDaemonGone && _session != 0 && _isEnding) CloseSession();
         else if (!isDaemonGone && _session != 0) RenewLease();
         if (!_isEnding || _session != 0) _world.ScheduleAt(_world.Now + TickInterval, Tick);
     }
 
-    private bool HasLeaseExpired => Host.LocalTime >= _validUntil && _wantedLocks.Exists(static wanted => wanted.IsHeld);
+    private bool HasLeaseExpired => Host.LocalTime >= _leaseValidUntil && _wantedLocks.Exists(static wanted => wanted.IsHeld);
 
     private void OpenSession()
     {
         ResetSession();
         if (!Host.IsRunning || _isEnding) return;
-        var generation = _generation = Host.Generation;
+        var generation = _daemonIncarnation = Host.DaemonGeneration;
         SendToDaemon(node =>
         {
             var session = node.OpenLocks(Host.LocalTime, Host);
             SendToClient(() =>
             {
-                if (_generation != generation) return;
+                if (_daemonIncarnation != generation) return;
                 _session = session;
                 RenewLease();
                 SendLockRequests();
@@ -167,18 +167,18 @@ internal sealed class ModelLockClient : ISimulatedLockClient
             return;
         }
 
-        if (end > _validUntil) _validUntil = end;
+        if (end > _leaseValidUntil) _leaseValidUntil = end;
         UseGrantedLocks();
     }
 
     private void SendLockRequests()
     {
         if (_session == 0) return;
-        foreach (var wanted in _wantedLocks.Where(static wanted => wanted.Request == 0))
+        foreach (var wanted in _wantedLocks.Where(static wanted => wanted.RequestId == 0))
         {
-            wanted.Request = ++_lastRequest;
-            var firstRequestOfWorkUnit = wanted == _wantedLocks[0] ? 0 : _wantedLocks[0].Request;
-            var (session, acquire) = (_session, new LockOperation.Acquire(_session, wanted.Request, wanted.Name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit));
+            wanted.RequestId = ++_lastRequest;
+            var firstRequestOfWorkUnit = wanted == _wantedLocks[0] ? 0 : _wantedLocks[0].RequestId;
+            var (session, acquire) = (_session, new LockOperation.Acquire(_session, wanted.RequestId, wanted.Name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit));
             Trace($"requests {wanted.Name}");
             SendToDaemon(node => node.AcquireLocks(Host.LocalTime, session, [acquire], Host));
         }
@@ -187,16 +187,16 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     /// <summary>Starts using every granted lock, provided that the lease is still valid.</summary>
     private void UseGrantedLocks()
     {
-        if (Host.LocalTime >= _validUntil) return;
-        foreach (var wanted in _wantedLocks.Where(static wanted => wanted.Token > 0))
+        if (Host.LocalTime >= _leaseValidUntil) return;
+        foreach (var wanted in _wantedLocks.Where(static wanted => wanted.FencingToken > 0))
         {
             var isNew = !wanted.IsHeld;
             wanted.IsHeld = true;
-            _world.CheckLock(Host, this, wanted.Name, LockMode.Exclusive, wanted.Token);
+            _world.CheckLockExclusion(Host, this, wanted.Name, LockMode.Exclusive, wanted.FencingToken);
             if (!isNew) continue;
             Trace($"holds {wanted.Name}");
-            Grants++;
-            Store.Write(this, wanted.Name, wanted.Token);
+            GrantCount++;
+            Store.Write(this, wanted.Name, wanted.FencingToken);
         }
     }
 
@@ -211,13 +211,13 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     private void ResetSession()
     {
         if (_wantedLocks.Exists(static wanted => wanted.IsHeld)) Trace("has lost its locks");
-        (_session, _generation, _validUntil) = (0, -1, default);
-        foreach (var wanted in _wantedLocks) (wanted.Request, wanted.Token, wanted.IsHeld) = (0, 0, false);
+        (_session, _daemonIncarnation, _leaseValidUntil) = (0, -1, default);
+        foreach (var wanted in _wantedLocks) (wanted.RequestId, wanted.FencingToken, wanted.IsHeld) = (0, 0, false);
     }
 
     private void SendToDaemon(Action<MembershipNode> request)
     {
-        _toDaemon.Enqueue((_generation, request));
+        _toDaemon.Enqueue((_daemonIncarnation, request));
         _world.ScheduleAt(_world.Now + CallDelay, DeliverToDaemon);
     }
 
@@ -255,10 +255,10 @@ internal sealed class ModelLockClient : ISimulatedLockClient
         public string Name { get; } = name;
 
         /// <summary>The request id, or 0 if the current session has not requested the lock yet.</summary>
-        public ulong Request { get; set; }
+        public ulong RequestId { get; set; }
 
         /// <summary>The fencing token, or 0 if the lock has not been granted.</summary>
-        public ulong Token { get; set; }
+        public ulong FencingToken { get; set; }
 
         /// <summary>Whether the client is using the lock.</summary>
         public bool IsHeld { get; set; }

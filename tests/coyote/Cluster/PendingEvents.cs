@@ -9,7 +9,7 @@ internal sealed class PendingEvents : IEventScheduler
 
     public int Count { get; private set; }
 
-    public long NextAt => _events[FindEarliest()].At;
+    public long NextEventTime => _events[FindEarliest()].At;
 
     public ref readonly ScheduledEvent this[int index] => ref _events[index];
 
@@ -19,10 +19,10 @@ internal sealed class PendingEvents : IEventScheduler
         _events[Count++] = due;
     }
 
-    public ScheduledEvent Pop() => TakeAt(FindEarliest());
+    public ScheduledEvent Pop() => RemoveAt(FindEarliest());
 
     /// <summary>Removes and returns the event at an index. The last event moves into its slot.</summary>
-    public ScheduledEvent TakeAt(int index)
+    public ScheduledEvent RemoveAt(int index)
     {
         var taken = _events[index];
         _events[index] = _events[--Count];

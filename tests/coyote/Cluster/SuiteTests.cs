@@ -21,7 +21,7 @@ public class SuiteTests
 
     [Theory]
     [MemberData(nameof(SuiteNames))]
-    public void Suite_finds_no_violation_in_a_short_exploration(string name) => FindSuite(name).AsSuite.Check(Iterations);
+    public void Suite_finds_no_violation_in_a_short_exploration(string name) => FindSuite(name).AsSuite.ExploreAndThrowOnFailure(Iterations);
 
     [Theory]
     [MemberData(nameof(SuiteNames))]
@@ -38,7 +38,7 @@ public class SuiteTests
                 foreach (var (actionName, times) in suite.Run(exploration).ActionCounts) done[actionName] = done.GetValueOrDefault(actionName) + times;
                 if (++iterations >= IterationsToOffer && !done.ContainsValue(0)) enough.Cancel();
             },
-            suite.AsSuite.Options with { Iterations = IterationsToRunAllActions, DeterminismCheckInterval = 0, ShrinkRunsMax = 0, Cancellation = enough.Token }).ThrowIfFailed();
+            suite.AsSuite.Options with { IterationsMax = IterationsToRunAllActions, DeterminismCheckInterval = 0, ShrinkRunsMax = 0, Cancellation = enough.Token }).ThrowIfFailed();
 
         Assert.NotEmpty(done);
         Assert.Empty(done.Where(action => action.Value == 0).Select(action => action.Key));
@@ -50,7 +50,7 @@ public class SuiteTests
     {
         var suite = FindSuite(name);
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { TimesDelivered = (host, delivery) => host.Position == 1 ? 2 : 1 }));
+        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { TimesDelivered = (host, delivery) => host.NodeIndex == 1 ? 2 : 1 }));
 
         Assert.StartsWith("I2:", failure, StringComparison.Ordinal);
     }
@@ -61,7 +61,7 @@ public class SuiteTests
     {
         var suite = FindSuite(name);
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.Network.Cut(0, 1, 0, 1)));
+        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.Network.ChangeLinkBlockCount(0, 1, 0, 1)));
 
         Assert.StartsWith("I14:", failure, StringComparison.Ordinal);
     }
@@ -72,7 +72,7 @@ public class SuiteTests
     {
         var suite = FindSuite(name);
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { Quorum = (_, state) => state with { IsQuorate = true, IsSynchronizing = false } }), 600);
+        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { RecordedQuorumOverride = (_, state) => state with { IsQuorate = true, IsSynchronizing = false } }), 600);
 
         Assert.StartsWith("I29:", failure, StringComparison.Ordinal);
     }
@@ -82,7 +82,7 @@ public class SuiteTests
     {
         var suite = FindSuite("sessions");
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { RecordsGroupChange = (host, _) => host.Position != 2 }));
+        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { RecordsGroupChange = (host, _) => host.NodeIndex != 2 }));
 
         Assert.StartsWith("I3", failure, StringComparison.Ordinal);
     }
@@ -94,8 +94,8 @@ public class SuiteTests
         var refused = 0;
 
         new ScheduleExplorer().Run(
-            exploration => refused += suite.Run(exploration).Hosts.SelectMany(host => host.LockClients).OfType<ModelLockClient>().First().Store.RejectedWrites,
-            suite.AsSuite.Options with { Iterations = IterationsToDetect, DeterminismCheckInterval = 0 }).ThrowIfFailed();
+            exploration => refused += suite.Run(exploration).Hosts.SelectMany(host => host.LockClients).OfType<ModelLockClient>().First().Store.RejectedWriteCount,
+            suite.AsSuite.Options with { IterationsMax = IterationsToDetect, DeterminismCheckInterval = 0 }).ThrowIfFailed();
 
         Assert.True(refused > 0);
     }
@@ -115,7 +115,7 @@ public class SuiteTests
                     var run = suite.Run(exploration);
                     hashes.Add(run.World.TraceHash);
                 },
-                suite.AsSuite.Options with { Iterations = 50, DeterminismCheckInterval = 0 });
+                suite.AsSuite.Options with { IterationsMax = 50, DeterminismCheckInterval = 0 });
         }
 
         Assert.Equal(first, second);
@@ -125,7 +125,7 @@ public class SuiteTests
     [Fact]
     public void Every_suite_named_in_the_guarantees_page_exists()
     {
-        var known = new ClusterSuites().All.Concat(new Ideal.IdealSuites().All).Select(suite => suite.Name).ToHashSet();
+        var known = new ClusterSuites().All.Concat(new Ideal.IdealLinkSuites().All).Select(suite => suite.Name).ToHashSet();
         var hosts = string.Concat(Directory.GetFiles(Path.Combine(GetRepositoryRoot(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories).Select(File.ReadAllText)); // These suites are in a separate project.
         var named = File.ReadLines(Path.Combine(GetRepositoryRoot(), "docs", "guarantees.md"))
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && line.Split('|').Length > 4)
@@ -144,7 +144,7 @@ public class SuiteTests
 
     private static string ExploreUntilFirstFailure(Action<IExploration> iteration, int iterations = IterationsToDetect)
     {
-        var result = new ScheduleExplorer().Run(iteration, new ExploreOptions { Iterations = iterations, ShrinkRunsMax = 0 });
+        var result = new ScheduleExplorer().Run(iteration, new ExploreOptions { IterationsMax = iterations, ShrinkRunsMax = 0 });
         return result.Failures.Count == 0 ? "nothing" : result.Failures[0].Message;
     }
 }

@@ -10,19 +10,19 @@ public class BackEndTests
     public void Lost_update_is_found_replayed_and_shrunk(string name)
     {
         var explorer = GetExplorer(name);
-        var failure = Assert.Single(explorer.Run(Models.LostUpdate(2, reportsStates: true), new ExploreOptions { Iterations = 100 }).Failures);
+        var failure = Assert.Single(explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), new ExploreOptions { IterationsMax = 100 }).Failures);
 
         Assert.StartsWith("an update was lost", failure.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s1", failure.Shrunk?.ToString());
-        Assert.Equal(failure.Identity, explorer.Replay(Models.LostUpdate(2, reportsStates: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
+        Assert.Equal(failure.Identity, explorer.Replay(ExplorerTestModels.LostUpdate(2, reportsStates: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
     }
 
     [Theory]
     [MemberData(nameof(ExplorerNames))]
     public void Correct_model_passes_and_its_schedules_and_states_are_counted(string name)
     {
-        var result = GetExplorer(name).Run(Models.IndependentActors(2, 3, reportsStates: true), new ExploreOptions { Iterations = 1_000, Strategies = [new StrategyChoice(StrategyKind.Random)] });
+        var result = GetExplorer(name).Run(ExplorerTestModels.IndependentActors(2, 3, reportsStates: true), new ExploreOptions { IterationsMax = 1_000, Strategies = [new StrategySpecification(StrategyKind.Random)] });
 
         Assert.Empty(result.Failures);
         Assert.Equal(1_000, result.Iterations);
@@ -34,14 +34,14 @@ public class BackEndTests
     [MemberData(nameof(ExplorerNames))]
     public void Liveness_failure_is_reported_only_if_the_response_never_arrives(string name)
     {
-        var options = new ExploreOptions { Iterations = 200, StepsMax = 200, LivenessSteps = 300 };
+        var options = new ExploreOptions { IterationsMax = 200, StepsMax = 200, LivenessStepsMax = 300 };
 
-        var failure = Assert.Single(GetExplorer(name).Run(Models.RequestResponse(hasBug: true), options).Failures);
+        var failure = Assert.Single(GetExplorer(name).Run(ExplorerTestModels.RequestResponse(hasBug: true), options).Failures);
 
         Assert.Equal("liveness monitor \"answer\" stayed hot for 300 fair steps", failure.Message);
         Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s0 r", failure.Shrunk?.ToString());
-        Assert.Empty(GetExplorer(name).Run(Models.RequestResponse(hasBug: false), options).Failures);
+        Assert.Empty(GetExplorer(name).Run(ExplorerTestModels.RequestResponse(hasBug: false), options).Failures);
     }
 
     [Theory]
@@ -49,7 +49,7 @@ public class BackEndTests
     public void Pct_reaches_a_rare_schedule_of_depth_three(string name)
     {
         var hits = 0;
-        GetExplorer(name).Run(Models.BugOfDepthThree(() => hits++), new ExploreOptions { Iterations = 2_000, DeterminismCheckInterval = 0, Strategies = [new StrategyChoice(StrategyKind.Pct, 3)] });
+        GetExplorer(name).Run(ExplorerTestModels.BugOfDepthThree(() => hits++), new ExploreOptions { IterationsMax = 2_000, DeterminismCheckInterval = 0, Strategies = [new StrategySpecification(StrategyKind.Pct, 3)] });
 
         Assert.InRange(hits, 1, 200);
     }
@@ -65,7 +65,7 @@ public class BackEndTests
             exploration.Assert(value != 5, "five");
         }
 
-        var result = GetExplorer(name).Run(Test, new ExploreOptions { Iterations = 200, StopAtFailure = false });
+        var result = GetExplorer(name).Run(Test, new ExploreOptions { IterationsMax = 200, StopAtFailure = false });
 
         Assert.Equal(200, result.Iterations);
         Assert.Equal(["InvalidOperationException: three {}", "five"], result.Failures.Select(failure => failure.Identity).Order(StringComparer.Ordinal));
@@ -83,7 +83,7 @@ public class BackEndTests
             Thread.Sleep(TimeSpan.FromSeconds(2.5));
             exploration.NextBoolean();
             completed++;
-        }, new ExploreOptions { Iterations = 1, DeterminismCheckInterval = 0, ExpectedChoices = 2, Jobs = 1 });
+        }, new ExploreOptions { IterationsMax = 1, DeterminismCheckInterval = 0, ExpectedChoiceCount = 2, ThreadCount = 1 });
 
         Assert.Empty(result.Failures);
         Assert.Equal((1, 1), (result.Iterations, completed));

@@ -11,7 +11,7 @@ public class DepthFirstSearchTests
     [InlineData(4, 2, 2520)]    // 8! / (2! 2! 2! 2!)
     public void Search_runs_every_schedule_once(int actors, int steps, long schedules)
     {
-        var result = Explorer.Run(Models.IndependentActors(actors, steps, reportsStates: false), CreateOptions("dfs"));
+        var result = Explorer.Run(ExplorerTestModels.IndependentActors(actors, steps, reportsStates: false), CreateOptions("dfs"));
 
         Assert.Equal(schedules, result.Iterations);
         Assert.Equal(schedules, result.DistinctSchedules);
@@ -37,7 +37,7 @@ public class DepthFirstSearchTests
     [Fact]
     public void Pruning_expands_each_state_once()
     {
-        var result = Explorer.Run(Models.IndependentActors(2, 3, reportsStates: true), CreateOptions("dfs"));
+        var result = Explorer.Run(ExplorerTestModels.IndependentActors(2, 3, reportsStates: true), CreateOptions("dfs"));
 
         Assert.Equal(16, result.DistinctStates);
         Assert.Equal(10, result.Iterations);
@@ -48,7 +48,7 @@ public class DepthFirstSearchTests
     [Fact]
     public void One_delay_allows_four_schedules_of_two_actors_with_three_steps()
     {
-        var result = Explorer.Run(Models.IndependentActors(2, 3, reportsStates: false), CreateOptions("dfs1"));
+        var result = Explorer.Run(ExplorerTestModels.IndependentActors(2, 3, reportsStates: false), CreateOptions("dfs1"));
 
         Assert.Equal(4, result.Iterations);
         Assert.True(result.Search is { IsExhausted: true, IsComplete: false, LeftOut: > 0 });
@@ -89,8 +89,8 @@ public class DepthFirstSearchTests
     [Fact]
     public void Pruning_still_finds_the_bug_and_needs_fewer_iterations()
     {
-        var pruned = Explorer.Run(Models.LostUpdate(3, reportsStates: true), CreateOptions("dfs") with { StopAtFailure = false });
-        var unpruned = Explorer.Run(Models.LostUpdate(3, reportsStates: false), CreateOptions("dfs") with { StopAtFailure = false });
+        var pruned = Explorer.Run(ExplorerTestModels.LostUpdate(3, reportsStates: true), CreateOptions("dfs") with { StopAtFailure = false });
+        var unpruned = Explorer.Run(ExplorerTestModels.LostUpdate(3, reportsStates: false), CreateOptions("dfs") with { StopAtFailure = false });
 
         Assert.Single(pruned.Failures);
         Assert.Single(unpruned.Failures);
@@ -100,7 +100,7 @@ public class DepthFirstSearchTests
     [Fact]
     public void Search_of_a_correct_model_completes_without_failures()
     {
-        var result = Explorer.Run(Models.LostUpdate(1, reportsStates: true), CreateOptions("dfs"));
+        var result = Explorer.Run(ExplorerTestModels.LostUpdate(1, reportsStates: true), CreateOptions("dfs"));
 
         Assert.Empty(result.Failures);
         Assert.True(result.Search!.IsComplete); // not null, because depth-first search was used
@@ -109,7 +109,7 @@ public class DepthFirstSearchTests
     [Fact]
     public void Search_cut_off_by_the_step_bound_is_reported_as_incomplete()
     {
-        var result = Explorer.Run(Models.IndependentActors(2, 3, reportsStates: false), CreateOptions("dfs") with { StepsMax = 4 });
+        var result = Explorer.Run(ExplorerTestModels.IndependentActors(2, 3, reportsStates: false), CreateOptions("dfs") with { StepsMax = 4 });
 
         Assert.True(result.Search is { IsExhausted: true, IsComplete: false, CutOff: > 0 });
     }
@@ -171,7 +171,7 @@ public class DepthFirstSearchTests
     [Fact]
     public void Search_stopped_by_the_iteration_limit_is_not_exhausted()
     {
-        var result = Explorer.Run(Models.IndependentActors(3, 3, reportsStates: false), CreateOptions("dfs") with { Iterations = 100 });
+        var result = Explorer.Run(ExplorerTestModels.IndependentActors(3, 3, reportsStates: false), CreateOptions("dfs") with { IterationsMax = 100 });
 
         Assert.Equal(100, result.Iterations);
         Assert.False(result.Search!.IsExhausted); // not null, because depth-first search was used
@@ -180,7 +180,7 @@ public class DepthFirstSearchTests
     [Fact]
     public void Other_strategies_continue_after_depth_first_search_is_exhausted()
     {
-        var result = Explorer.Run(Models.IndependentActors(2, 2, reportsStates: false), CreateOptions("dfs,random") with { Iterations = 200, Jobs = 2 });
+        var result = Explorer.Run(ExplorerTestModels.IndependentActors(2, 2, reportsStates: false), CreateOptions("dfs,random") with { IterationsMax = 200, ThreadCount = 2 });
 
         Assert.Equal(200, result.Iterations);
         Assert.True(result.Search!.IsExhausted); // not null, because depth-first search was used
@@ -207,5 +207,5 @@ public class DepthFirstSearchTests
     };
 
     private static ExploreOptions CreateOptions(string strategies) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 1_000_000 }; // this file passes only valid strategy names
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = 1_000_000 }; // this file passes only valid strategy names
 }

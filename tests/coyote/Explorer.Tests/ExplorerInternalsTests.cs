@@ -9,9 +9,9 @@ public class ExplorerInternalsTests
     [Fact]
     public void Hash_table_behaves_like_a_HashSet()
     {
-        var table = new HashTable();
+        var table = new UInt64HashTable();
         var set = new HashSet<ulong>();
-        var random = new SplitMix(1);
+        var random = new SplitMixRandom(1);
         for (var i = 0; i < 100_000; i++)
         {
             var hash = (ulong)random.NextBelow(40_000);
@@ -27,17 +27,17 @@ public class ExplorerInternalsTests
     {
         var monitors = new LivenessMonitors();
 
-        monitors.Hot("answer", 0);
+        monitors.MarkHot("answer", 0);
 
-        Assert.Equal(0x965DFB7F011636ADUL, monitors.Fingerprint);
-        monitors.Cold("answer");
-        Assert.Equal(0UL, monitors.Fingerprint);
+        Assert.Equal(0x965DFB7F011636ADUL, monitors.HotMonitorsHash);
+        monitors.MarkCold("answer");
+        Assert.Equal(0UL, monitors.HotMonitorsHash);
     }
 
     [Fact]
     public void Hash_table_stores_a_value_for_each_hash()
     {
-        var table = new HashTable(entriesMax: 1000, hasValues: true);
+        var table = new UInt64HashTable(entriesMax: 1000, hasValues: true);
         for (var hash = 0UL; hash < 2000; hash++)
         {
             table.GetOrAddValue(hash, out var isNew) = hash + 7;
@@ -53,7 +53,7 @@ public class ExplorerInternalsTests
     [Fact]
     public void Full_hash_table_sets_IsFull_and_keeps_its_entries()
     {
-        var table = new HashTable(entriesMax: 100);
+        var table = new UInt64HashTable(entriesMax: 100);
         for (var hash = 1UL; hash <= 200; hash++) table.Add(hash);
 
         Assert.True(table.IsFull);
@@ -64,7 +64,7 @@ public class ExplorerInternalsTests
     [Fact]
     public void Clearing_the_id_table_removes_all_ids()
     {
-        var table = new IdTable();
+        var table = new EventIdValueMap();
         for (var round = 0; round < 50; round++)
         {
             table.Clear();
@@ -90,7 +90,7 @@ public class ExplorerInternalsTests
     public void Step_allocates_nothing_once_the_tables_have_grown(string strategy)
     {
         List<long> allocated = [];
-        var grid = Models.IndependentActors(4, 25, reportsStates: false);
+        var grid = ExplorerTestModels.IndependentActors(4, 25, reportsStates: false);
         void Test(IExploration exploration)
         {
             var before = GC.GetAllocatedBytesForCurrentThread();
@@ -98,10 +98,10 @@ public class ExplorerInternalsTests
             allocated.Add(GC.GetAllocatedBytesForCurrentThread() - before);
         }
 
-        new ScheduleExplorer().Run(Test, new ExploreOptions { Strategies = StrategyChoice.Parse(strategy)!, Iterations = 500, DeterminismCheckInterval = 0 }); // this file passes only valid strategy names
+        new ScheduleExplorer().Run(Test, new ExploreOptions { Strategies = StrategySpecification.Parse(strategy)!, IterationsMax = 500, DeterminismCheckInterval = 0 }); // this file passes only valid strategy names
 
         Assert.True(allocated.Count >= 500);
-        Assert.Equal(0, allocated.Skip(50).Take(450).Chunk(450 / Allocations.Rounds).Min(round => round.Sum()));   // takes the minimum over several rounds, as the Allocations helper does when it runs the rounds itself
+        Assert.Equal(0, allocated.Skip(50).Take(450).Chunk(450 / AllocationMeter.RoundCount).Min(round => round.Sum()));   // takes the minimum over several rounds, as the Allocations helper does when it runs the rounds itself
     }
 
     [Fact]
@@ -127,7 +127,7 @@ public class ExplorerInternalsTests
     [Fact]
     public void Text_and_json_reports_contain_statistics_and_failures()
     {
-        var result = new ScheduleExplorer().Run(Models.LostUpdate(2, reportsStates: true), new ExploreOptions { StopAtFailure = false });
+        var result = new ScheduleExplorer().Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), new ExploreOptions { StopAtFailure = false });
 
         var text = result.ToString();
         Assert.Contains(string.Create(CultureInfo.InvariantCulture, $"1000 iterations, {result.Steps} steps, 6 schedules, "), text, StringComparison.Ordinal);
@@ -142,7 +142,7 @@ public class ExplorerInternalsTests
     [Fact]
     public void Exploration_stops_at_its_time_limit()
     {
-        var result = new ScheduleExplorer().Run(Models.IndependentActors(3, 3, reportsStates: false), new ExploreOptions { Iterations = long.MaxValue / 2, TimeMax = TimeSpan.FromMilliseconds(50), Jobs = 2 });
+        var result = new ScheduleExplorer().Run(ExplorerTestModels.IndependentActors(3, 3, reportsStates: false), new ExploreOptions { IterationsMax = long.MaxValue / 2, TimeMax = TimeSpan.FromMilliseconds(50), ThreadCount = 2 });
 
         Assert.InRange(result.Iterations, 1, 100_000_000);
     }
@@ -156,7 +156,7 @@ public class ExplorerInternalsTests
             if (exploration.NextInteger(50) == 7) cancel.Cancel();
         }
 
-        var result = new ScheduleExplorer().Run(Test, new ExploreOptions { Iterations = 1_000_000_000, Cancellation = cancel.Token });
+        var result = new ScheduleExplorer().Run(Test, new ExploreOptions { IterationsMax = 1_000_000_000, Cancellation = cancel.Token });
 
         Assert.True(result.Iterations < 1_000_000_000);
     }

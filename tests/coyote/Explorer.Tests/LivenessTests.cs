@@ -13,7 +13,7 @@ public class LivenessTests
     [InlineData("coverage")]
     public void Every_strategy_finds_a_liveness_violation(string strategy)
     {
-        var failure = Assert.Single(Explorer.Run(Models.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
+        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
 
         Assert.Equal(FailureKind.Liveness, failure.Kind);
         Assert.Equal("liveness monitor \"answer\" stayed hot for 300 fair steps", failure.Message);
@@ -27,18 +27,18 @@ public class LivenessTests
     [InlineData("coverage")]
     [InlineData("dfs1")]
     public void Unfair_strategy_reports_no_liveness_failure_if_fair_scheduling_makes_progress(string strategy) =>
-        Assert.Empty(Explorer.Run(Models.RequestResponse(hasBug: false), CreateOptions(strategy) with { StepsMax = 600, LivenessSteps = 100 }).Failures);
+        Assert.Empty(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: false), CreateOptions(strategy) with { StepsMax = 600, LivenessStepsMax = 100 }).Failures);
 
     [Theory]
     [InlineData("pct3")]        // becomes fair at the step bound
     [InlineData("random")]      // is fair from the first step
     public void Liveness_failure_replays_to_the_same_step(string strategy)
     {
-        var failure = Assert.Single(Explorer.Run(Models.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
+        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
 
-        var replay = Explorer.Replay(Models.RequestResponse(hasBug: true), Trace.Parse(failure.Trace.ToString()), CreateOptions(strategy));
+        var replay = Explorer.Replay(ExplorerTestModels.RequestResponse(hasBug: true), ScheduleTrace.Parse(failure.Trace.ToString()), CreateOptions(strategy));
 
-        Assert.NotNull(failure.Trace.FairFrom);
+        Assert.NotNull(failure.Trace.FirstFairStep);
         Assert.Equal(failure.Message, replay.Failure?.Message);
         Assert.Equal(failure.Step, replay.Steps);
     }
@@ -100,10 +100,10 @@ public class LivenessTests
             exploration.Cold("odd");
         }
 
-        Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, Iterations = 20 }).ThrowIfFailed();
-        Assert.Single(Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, LivenessSteps = 150, Iterations = 20, ShrinkRunsMax = 0 }).Failures);
+        Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, IterationsMax = 20 }).ThrowIfFailed();
+        Assert.Single(Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, LivenessStepsMax = 150, IterationsMax = 20, ShrinkRunsMax = 0 }).Failures);
     }
 
     private static ExploreOptions CreateOptions(string strategies) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 400, StepsMax = 200, LivenessSteps = 300 }; // this file passes only valid strategy names
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = 400, StepsMax = 200, LivenessStepsMax = 300 }; // this file passes only valid strategy names
 }

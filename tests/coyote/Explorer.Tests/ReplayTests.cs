@@ -13,9 +13,9 @@ public class ReplayTests
     [InlineData("coverage")]
     public void Trace_parsed_from_text_reproduces_the_same_assertion_failure(string strategy)
     {
-        var found = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions(strategy, 20_000)).Failures);
+        var found = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions(strategy, 20_000)).Failures);
 
-        var replay = Explorer.Replay(Models.BugAmongIrrelevantChoices, Trace.Parse(found.Trace.ToString()), new ExploreOptions());
+        var replay = Explorer.Replay(ExplorerTestModels.BugAmongIrrelevantChoices, ScheduleTrace.Parse(found.Trace.ToString()), new ExploreOptions());
 
         Assert.Equal(found.Message, replay.Failure?.Message);
         Assert.Equal(found.Step, replay.Steps);
@@ -24,7 +24,7 @@ public class ReplayTests
     [Fact]
     public void Failure_message_contains_seed_strategy_and_trace()
     {
-        var result = Explorer.Run(Models.LostUpdate(2, reportsStates: false), CreateOptions("pct3", 100));
+        var result = Explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: false), CreateOptions("pct3", 100));
 
         var thrown = Assert.Throws<ExplorationFailedException>(result.ThrowIfFailed);
 
@@ -43,7 +43,7 @@ public class ReplayTests
             choices.Add(exploration.NextBoolean() ? 1 : 0);
         }
 
-        var result = Explorer.Replay(Test, Trace.Parse("s2 i4"), new ExploreOptions());
+        var result = Explorer.Replay(Test, ScheduleTrace.Parse("s2 i4"), new ExploreOptions());
 
         Assert.Equal([2, 4, 0, 0], choices);
         Assert.Null(result.Divergence);
@@ -58,10 +58,10 @@ public class ReplayTests
             exploration.NextInteger(3);
         }
 
-        Assert.Contains("choice 2 of 2", Explorer.Replay(Test, Trace.Parse("s1 i3"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
-        Assert.Contains("choice 1 of 1", Explorer.Replay(Test, Trace.Parse("b1"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
-        Assert.Contains("ended after 2 of 3", Explorer.Replay(Test, Trace.Parse("s1 i2 i2"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
-        Assert.Null(Explorer.Replay(Test, Trace.Parse("s1 i2"), new ExploreOptions()).Divergence);
+        Assert.Contains("choice 2 of 2", Explorer.Replay(Test, ScheduleTrace.Parse("s1 i3"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
+        Assert.Contains("choice 1 of 1", Explorer.Replay(Test, ScheduleTrace.Parse("b1"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
+        Assert.Contains("ended after 2 of 3", Explorer.Replay(Test, ScheduleTrace.Parse("s1 i2 i2"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
+        Assert.Null(Explorer.Replay(Test, ScheduleTrace.Parse("s1 i2"), new ExploreOptions()).Divergence);
     }
 
     [Theory]
@@ -71,7 +71,7 @@ public class ReplayTests
     [InlineData("f0 -", "f0")]
     [InlineData("s2 s2 s2 b0 r", "s2*3 b0 r")]
     [InlineData("r")]
-    public void Trace_is_parsed_and_formatted_in_canonical_form(string text, string? written = null) => Assert.Equal(written ?? text, Trace.Parse(text).ToString());
+    public void Trace_is_parsed_and_formatted_in_canonical_form(string text, string? written = null) => Assert.Equal(written ?? text, ScheduleTrace.Parse(text).ToString());
 
     [Theory]
     [InlineData("x1")]
@@ -85,7 +85,7 @@ public class ReplayTests
     [InlineData("r s1")]
     public void Invalid_trace_is_rejected_with_the_position_of_the_error(string text)
     {
-        Assert.False(Trace.TryParse(text, out _, out var error));
+        Assert.False(ScheduleTrace.TryParse(text, out _, out var error));
         Assert.StartsWith("element ", error, StringComparison.Ordinal);
     }
 
@@ -213,12 +213,12 @@ public class ReplayTests
             if (exploration.IsLogging) exploration.Log($"actor at {actor} runs");
         }
 
-        Explorer.Replay(Test, Trace.Parse("s1"), new ExploreOptions(), logged.Add);
+        Explorer.Replay(Test, ScheduleTrace.Parse("s1"), new ExploreOptions(), logged.Add);
         Explorer.Run(exploration => Assert.False(exploration.IsLogging), CreateOptions("random", 1)).ThrowIfFailed();
 
         Assert.Equal(["actor at 1 runs"], logged);
     }
 
     private static ExploreOptions CreateOptions(string strategies, long iterations) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations }; // this file passes only valid strategy names
 }

@@ -6,18 +6,18 @@ namespace Membership.Explorer.Tests;
 [Collection("console")]
 public sealed class RunnerTests : IDisposable
 {
-    private static readonly Suite CorrectSuite = new()
+    private static readonly ExplorationSuite CorrectSuite = new()
     {
         Name = "sound",
         CheckedProperty = "Nothing ever fails.",
-        Explore = Models.IndependentActors(2, 3, reportsStates: true),
+        RunIteration = ExplorerTestModels.IndependentActors(2, 3, reportsStates: true),
     };
 
-    private static readonly Suite BrokenSuite = new()
+    private static readonly ExplorationSuite BrokenSuite = new()
     {
         Name = "broken",
         CheckedProperty = "Two increments leave 2 in the register.",
-        Explore = Models.LostUpdate(2, reportsStates: true),
+        RunIteration = ExplorerTestModels.LostUpdate(2, reportsStates: true),
     };
 
     private readonly string _regressions = Path.GetTempFileName();
@@ -64,9 +64,9 @@ public sealed class RunnerTests : IDisposable
     [Fact]
     public void Replay_exits_with_one_on_failure_and_with_zero_on_success()
     {
-        Assert.Equal(1, new ReplayRun(ParseArguments("--suite", "broken", "--replay", "s1 s0 s1 s0", "--shrink")).Run([CorrectSuite, BrokenSuite]));
+        Assert.Equal(1, new ReplayTraceCommand(ParseArguments("--suite", "broken", "--replay", "s1 s0 s1 s0", "--shrink")).Run([CorrectSuite, BrokenSuite]));
         Assert.Contains("--suite broken --replay \"s1\"", _output.ToString(), StringComparison.Ordinal);
-        Assert.Equal(0, new ReplayRun(ParseArguments("--suite", "broken", "--replay", "-")).Run([CorrectSuite, BrokenSuite]));
+        Assert.Equal(0, new ReplayTraceCommand(ParseArguments("--suite", "broken", "--replay", "-")).Run([CorrectSuite, BrokenSuite]));
     }
 
     [Fact]
@@ -92,23 +92,23 @@ public sealed class RunnerTests : IDisposable
     [Fact]
     public void Exhaustive_search_fails_if_it_exceeds_its_declared_iterations()
     {
-        var suite = CorrectSuite with { Strategies = "dfs", ExhaustedWithin = 5 };
+        var suite = CorrectSuite with { Strategies = "dfs", IterationsToExhaustMax = 5 };
 
         Assert.Equal(1, RunCampaign([suite]));
         Assert.Equal(1, RunCampaign([suite], "--explorer", "membership"));
         Assert.Equal(0, RunCampaign([suite], "--explorer", "coyote", "--iterations", "5"));   // Coyote only samples the schedules
         Assert.Equal(0, RunCampaign([suite], "--exhaust", "4", "--iterations", "5"));         // the search exceeds --exhaust, so it need not finish
         Assert.Equal(1, RunCampaign([suite], "--exhaust", "5"));
-        Assert.Equal(0, RunCampaign([suite with { ExhaustedWithin = 100 }]));
+        Assert.Equal(0, RunCampaign([suite with { IterationsToExhaustMax = 100 }]));
     }
 
     [Fact]
     public void Exhaustive_search_fails_if_the_step_bound_cuts_it_off()
     {
-        var withoutStates = CorrectSuite with { Explore = Models.IndependentActors(2, 3, reportsStates: false), Strategies = "dfs", ExhaustedWithin = 100 };
+        var withoutStates = CorrectSuite with { RunIteration = ExplorerTestModels.IndependentActors(2, 3, reportsStates: false), Strategies = "dfs", IterationsToExhaustMax = 100 };
 
         Assert.Equal(0, RunCampaign([withoutStates]));
-        Assert.Equal(1, RunCampaign([withoutStates with { Explore = ShortOrLongRun, StepsMax = 4 }]));
+        Assert.Equal(1, RunCampaign([withoutStates with { RunIteration = ShortOrLongRun, StepsMax = 4 }]));
         Assert.Contains("but the step bound cut off", _output.ToString(), StringComparison.Ordinal);
     }
 
@@ -117,7 +117,7 @@ public sealed class RunnerTests : IDisposable
     {
         Assert.Equal(1, RunCampaign([CorrectSuite with { StepsMax = 3 }]));
         Assert.Contains("none reached its final checks", _output.ToString(), StringComparison.Ordinal);
-        Assert.Equal(0, RunCampaign([CorrectSuite with { Explore = ShortOrLongRun, StepsMax = 4 }]));
+        Assert.Equal(0, RunCampaign([CorrectSuite with { RunIteration = ShortOrLongRun, StepsMax = 4 }]));
     }
 
     /// <summary>A model that takes either 2 or 6 steps, depending on a boolean choice.</summary>
@@ -129,18 +129,18 @@ public sealed class RunnerTests : IDisposable
     [Fact]
     public void Canary_run_passes_only_if_canaries_exist_and_all_their_bugs_are_found()
     {
-        var canaries = new Canaries().All.ToList();
-        Assert.Equal(0, new CanaryRun(ParseArguments()).Run(canaries));
+        var canaries = new ExplorerCanarySuites().All.ToList();
+        Assert.Equal(0, new CanaryCheckCommand(ParseArguments()).Run(canaries));
 
-        Assert.Equal(1, new CanaryRun(ParseArguments()).Run([CorrectSuite with { MustFail = true }]));
-        Assert.Equal(1, new CanaryRun(ParseArguments()).Run([CorrectSuite]));
+        Assert.Equal(1, new CanaryCheckCommand(ParseArguments()).Run([CorrectSuite with { MustFail = true }]));
+        Assert.Equal(1, new CanaryCheckCommand(ParseArguments()).Run([CorrectSuite]));
     }
 
     [Fact]
     public void Invalid_command_line_arguments_are_rejected_with_an_explanation()
     {
-        Assert.Null(Arguments.Parse(["--fast"]));
-        Assert.Null(Arguments.Parse(["--suite"]));
+        Assert.Null(RunnerArguments.Parse(["--fast"]));
+        Assert.Null(RunnerArguments.Parse(["--suite"]));
         Assert.Contains("unknown suite", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--suite", "other")).Message, StringComparison.Ordinal);
         Assert.Contains("non-negative integer", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--iterations", "many")).Message, StringComparison.Ordinal);
         Assert.Contains("Valid strategies: random", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--strategy", "fast")).Message, StringComparison.Ordinal);
@@ -149,8 +149,8 @@ public sealed class RunnerTests : IDisposable
         Assert.Contains(":1: element 1", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite])).Message, StringComparison.Ordinal);
     }
 
-    private int RunCampaign(IReadOnlyList<Suite> suites, params string[] args) =>
-        new CampaignRun(ParseArguments([.. args, "--regressions", _regressions])).Run(suites);
+    private int RunCampaign(IReadOnlyList<ExplorationSuite> suites, params string[] args) =>
+        new ExploreSuitesCommand(ParseArguments([.. args, "--regressions", _regressions])).Run(suites);
 
-    private static Arguments ParseArguments(params string[] args) => Arguments.Parse(args)!; // this file passes only valid options here
+    private static RunnerArguments ParseArguments(params string[] args) => RunnerArguments.Parse(args)!; // this file passes only valid options here
 }

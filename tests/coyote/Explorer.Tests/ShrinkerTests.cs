@@ -10,7 +10,7 @@ public class ShrinkerTests
     {
         for (var seed = 1UL; seed < 20; seed++)
         {
-            var failure = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { Seed = seed * 100_000 }).Failures);
+            var failure = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { Seed = seed * 100_000 }).Failures);
 
             Assert.Equal("s2 i37 b1 s1", failure.Shrunk?.ToString());
         }
@@ -19,7 +19,7 @@ public class ShrinkerTests
     [Fact]
     public void Lost_update_shrinks_to_a_single_choice()
     {
-        var failure = Assert.Single(Explorer.Run(Models.LostUpdate(2, reportsStates: false), CreateOptions("random", 100)).Failures);
+        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: false), CreateOptions("random", 100)).Failures);
 
         Assert.Equal("s1", failure.Shrunk?.ToString());     // the second client reads, the first client reads and writes, and then the second client writes
     }
@@ -78,27 +78,27 @@ public class ShrinkerTests
     [Fact]
     public void Shrinking_stops_when_its_run_budget_is_used_up()
     {
-        var failure = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { ShrinkRunsMax = 0 }).Failures);
-        var shrinker = new Shrinker(Models.BugAmongIrrelevantChoices, CreateOptions("random", 1) with { ShrinkRunsMax = 10 }, failure);
+        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { ShrinkRunsMax = 0 }).Failures);
+        var shrinker = new TraceShrinker(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 1) with { ShrinkRunsMax = 10 }, failure);
 
         var shrunk = shrinker.Shrink();
 
-        Assert.Equal(10, shrinker.Runs);
-        Assert.Equal(failure.Identity, Explorer.Replay(Models.BugAmongIrrelevantChoices, shrunk, new ExploreOptions()).Failure?.Identity);
+        Assert.Equal(10, shrinker.RunCount);
+        Assert.Equal(failure.Identity, Explorer.Replay(ExplorerTestModels.BugAmongIrrelevantChoices, shrunk, new ExploreOptions()).Failure?.Identity);
     }
 
     [Fact]
     public void Liveness_failure_shrinks_to_the_prefix_that_causes_it()
     {
-        var options = CreateOptions("random", 100) with { StepsMax = 1_000, LivenessSteps = 2_000 };
+        var options = CreateOptions("random", 100) with { StepsMax = 1_000, LivenessStepsMax = 2_000 };
 
-        var failure = Assert.Single(Explorer.Run(Models.RequestResponse(hasBug: true), options).Failures);
+        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: true), options).Failures);
 
         Assert.True(failure.Trace.Decisions.Count > 2_000, "the original run must have continued until the liveness bound was exceeded");
         Assert.Equal("s0 r", failure.Shrunk?.ToString());       // the request is sent before the server starts, and any fair random walk follows
-        Assert.Equal(failure.Identity, Explorer.Replay(Models.RequestResponse(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // not null, as asserted above
+        Assert.Equal(failure.Identity, Explorer.Replay(ExplorerTestModels.RequestResponse(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // not null, as asserted above
     }
 
     private static ExploreOptions CreateOptions(string strategies, long iterations) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations }; // this file passes only valid strategy names
 }

@@ -16,7 +16,7 @@ public class StrategyTests
     [InlineData("portfolio")]
     public void Every_strategy_finds_a_lost_update(string strategy)
     {
-        var result = Explorer.Run(Models.LostUpdate(2, reportsStates: true), CreateOptions(strategy, 200));
+        var result = Explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), CreateOptions(strategy, 200));
 
         var failure = Assert.Single(result.Failures);
         Assert.StartsWith("an update was lost", failure.Message, StringComparison.Ordinal);
@@ -37,8 +37,8 @@ public class StrategyTests
     [Fact]
     public void Coverage_guidance_opens_a_combination_lock_that_a_random_walk_does_not()
     {
-        var guided = Explorer.Run(Models.CombinationLock, CreateOptions("coverage", 20_000));
-        var random = Explorer.Run(Models.CombinationLock, CreateOptions("random", 20_000));
+        var guided = Explorer.Run(ExplorerTestModels.CombinationLock, CreateOptions("coverage", 20_000));
+        var random = Explorer.Run(ExplorerTestModels.CombinationLock, CreateOptions("random", 20_000));
 
         Assert.Single(guided.Failures);
         Assert.Empty(random.Failures);
@@ -84,7 +84,7 @@ public class StrategyTests
             schedules.Add(schedule);
         }
 
-        Explorer.Run(Test, CreateOptions("delay1", 500) with { DeterminismCheckInterval = 0, ExpectedChoices = 6 });
+        Explorer.Run(Test, CreateOptions("delay1", 500) with { DeterminismCheckInterval = 0, ExpectedChoiceCount = 6 });
 
         Assert.Equal(["000111", "001110", "011100", "111000"], schedules.Order(StringComparer.Ordinal));
     }
@@ -92,9 +92,9 @@ public class StrategyTests
     [Fact]
     public void Single_iteration_can_be_repeated_from_its_seed()
     {
-        var found = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 5_000)).Failures);
+        var found = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 5_000)).Failures);
 
-        var alone = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 1) with { Seed = found.Seed }).Failures);
+        var alone = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 1) with { Seed = found.Seed }).Failures);
 
         Assert.Equal(found.Trace.ToString(), alone.Trace.ToString());
         Assert.Equal(found.Strategy, alone.Strategy);
@@ -108,7 +108,7 @@ public class StrategyTests
             var traces = new List<string>();
             void Test(IExploration exploration)
             {
-                Models.IndependentActors(3, 5, reportsStates: true)(exploration);
+                ExplorerTestModels.IndependentActors(3, 5, reportsStates: true)(exploration);
                 traces.Add($"{exploration.NextInteger(1000)}");
             }
 
@@ -123,8 +123,8 @@ public class StrategyTests
     [Fact]
     public void Four_threads_cover_as_many_schedules_and_states_as_one()
     {
-        var one = Explorer.Run(Models.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000));
-        var four = Explorer.Run(Models.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000) with { Jobs = 4 });
+        var one = Explorer.Run(ExplorerTestModels.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000));
+        var four = Explorer.Run(ExplorerTestModels.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000) with { ThreadCount = 4 });
 
         Assert.Equal(one.Iterations, four.Iterations);
         Assert.Equal(one.DistinctSchedules, four.DistinctSchedules);
@@ -137,7 +137,7 @@ public class StrategyTests
     [InlineData("portfolio", 8, 0)]
     public void Strategy_names_are_parsed(string names, int count, int depth)
     {
-        var choices = StrategyChoice.Parse(names + (count == 2 ? ",dfs" : ""));
+        var choices = StrategySpecification.Parse(names + (count == 2 ? ",dfs" : ""));
 
         Assert.NotNull(choices);
         Assert.Equal(count, choices.Count);
@@ -150,15 +150,15 @@ public class StrategyTests
     [InlineData("random3")]
     [InlineData("pct0")]
     [InlineData("pct3,x")]
-    public void Unknown_strategy_names_are_rejected(string names) => Assert.Null(StrategyChoice.Parse(names));
+    public void Unknown_strategy_names_are_rejected(string names) => Assert.Null(StrategySpecification.Parse(names));
 
     private static int CountBugHits(string strategy, int iterations)
     {
         var hits = 0;
-        Explorer.Run(Models.BugOfDepthThree(() => hits++), CreateOptions(strategy, iterations) with { DeterminismCheckInterval = 0 });
+        Explorer.Run(ExplorerTestModels.BugOfDepthThree(() => hits++), CreateOptions(strategy, iterations) with { DeterminismCheckInterval = 0 });
         return hits;
     }
 
     private static ExploreOptions CreateOptions(string strategies, long iterations) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations }; // this file passes only valid strategy names
 }

@@ -60,7 +60,7 @@ public sealed record ExploreResult
     public SearchSummary? Search { get; init; }
 
     /// <summary>The distinct failures, in the order in which they were found.</summary>
-    public IReadOnlyList<Failure> Failures { get; init; } = [];
+    public IReadOnlyList<IterationFailure> Failures { get; init; } = [];
 
     /// <summary>The number of iterations per second of elapsed time, summed over all threads.</summary>
     public double IterationsPerSecond => Elapsed > TimeSpan.Zero ? Iterations / Elapsed.TotalSeconds : 0;
@@ -112,10 +112,10 @@ public sealed record ExploreResult
         return string.Create(CultureInfo.InvariantCulture, $"  {coverage}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
     }
 
-    private sealed class TraceJsonConverter : JsonConverter<Trace>
+    private sealed class TraceJsonConverter : JsonConverter<ScheduleTrace>
     {
-        public override Trace Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => Trace.Parse(reader.GetString() ?? "-");
+        public override ScheduleTrace Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => ScheduleTrace.Parse(reader.GetString() ?? "-");
 
-        public override void Write(Utf8JsonWriter writer, Trace value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
+        public override void Write(Utf8JsonWriter writer, ScheduleTrace value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
     }
 }

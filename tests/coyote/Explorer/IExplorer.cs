@@ -16,11 +16,11 @@ public interface IExplorer
     /// <param name="trace">The choices to make. After the trace ends or stops matching the test, the first option is always chosen.</param>
     /// <param name="options">The step bound and the liveness bound.</param>
     /// <param name="log">Receives each line that the test logs.</param>
-    ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? log = null);
+    ReplayResult Replay(Action<IExploration> test, ScheduleTrace trace, ExploreOptions options, Action<string>? log = null);
 }
 
 /// <summary>The result of replaying a trace.</summary>
 /// <param name="Failure">The failure, or null if the run passed.</param>
 /// <param name="Steps">The number of schedule choices that were made.</param>
 /// <param name="Divergence">Describes where and why the test diverged from the trace, or null if it did not.</param>
-public sealed record ReplayResult(Failure? Failure, int Steps, string? Divergence);
+public sealed record ReplayResult(IterationFailure? Failure, int Steps, string? Divergence);

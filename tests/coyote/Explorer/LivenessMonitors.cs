@@ -16,33 +16,33 @@ internal sealed class LivenessMonitors
     public int OldestHotSince { get; private set; } = int.MaxValue;
 
     /// <summary>A hash of the set of hot monitors.</summary>
-    public ulong Fingerprint { get; private set; }
+    public ulong HotMonitorsHash { get; private set; }
 
     public void Clear()
     {
         _count = 0;
         HotCount = 0;
         OldestHotSince = int.MaxValue;
-        Fingerprint = 0;
+        HotMonitorsHash = 0;
     }
 
-    public void Hot(string name, int fairSteps)
+    public void MarkHot(string name, int fairSteps)
     {
         ref var since = ref GetHotSince(name);
         if (since != NotHot) return;
         since = fairSteps;
         HotCount++;
         OldestHotSince = Math.Min(OldestHotSince, fairSteps);
-        Fingerprint ^= HashName(name);
+        HotMonitorsHash ^= HashName(name);
     }
 
-    public void Cold(string name)
+    public void MarkCold(string name)
     {
         ref var since = ref GetHotSince(name);
         if (since == NotHot) return;
         since = NotHot;
         HotCount--;
-        Fingerprint ^= HashName(name);
+        HotMonitorsHash ^= HashName(name);
         OldestHotSince = int.MaxValue;
         for (var i = 0; i < _count; i++)
         {
@@ -80,7 +80,7 @@ internal sealed class LivenessMonitors
     private static ulong HashName(string name)
     {
         var key = 0UL;
-        foreach (var letter in name) key = SplitMix.Mix(key ^ letter);
+        foreach (var letter in name) key = SplitMixRandom.Mix(key ^ letter);
         return key;
     }
 }

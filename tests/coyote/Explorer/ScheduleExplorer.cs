@@ -7,7 +7,7 @@ namespace Membership.Explorer;
 public sealed class ScheduleExplorer : IExplorer
 {
     /// <summary>The number of random walks that estimate how many choices an iteration makes. Their seeds are fixed, so that any iteration can be repeated on its own.</summary>
-    private const int ProbeWalks = 8;
+    private const int EstimationWalkCount = 8;
 
     /// <summary>The stack size of a worker thread in bytes. It is large because tests may recurse.</summary>
     private const int StackSize = 16 << 20;
@@ -22,9 +22,9 @@ public sealed class ScheduleExplorer : IExplorer
     public ExploreResult Run(Action<IExploration> test, ExploreOptions options)
     {
         var started = Stopwatch.GetTimestamp();
-        var jobs = options.Strategies.All(choice => choice.Kind == StrategyKind.Dfs) ? 1 : Math.Max(1, options.Jobs);
-        var expected = options.ExpectedChoices > 0 ? options.ExpectedChoices : EstimateChoiceCount(test, options);
-        var workers = Enumerable.Range(0, jobs).Select(number => new Worker(test, options, number, jobs, expected)).ToArray();
+        var jobs = options.Strategies.All(choice => choice.Kind == StrategyKind.Dfs) ? 1 : Math.Max(1, options.ThreadCount);
+        var expected = options.ExpectedChoiceCount > 0 ? options.ExpectedChoiceCount : EstimateChoiceCount(test, options);
+        var workers = Enumerable.Range(0, jobs).Select(number => new ExplorationWorker(test, options, number, jobs, expected)).ToArray();
         var hasFailed = 0;
         bool IsOver() => options.StopAtFailure && Volatile.Read(ref hasFailed) != 0;
         void MarkFailed() => Volatile.Write(ref hasFailed, 1);
@@ -38,13 +38,13 @@ public sealed class ScheduleExplorer : IExplorer
     }
 
     /// <inheritdoc/>
-    public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? log = null)
+    public ReplayResult Replay(Action<IExploration> test, ScheduleTrace trace, ExploreOptions options, Action<string>? log = null)
     {
-        var exploration = new Exploration(options.StepsMax, options.LivenessSteps, null) { LogSink = log };
+        var exploration = new IterationExecutor(options.StepsMax, options.LivenessStepsMax, null) { LogSink = log };
         var player = new TracePlayer();
-        player.Load(trace.Decisions.ToArray(), isLoose: false, trace.FairFrom, trace.EndsFair);
+        player.Load(trace.Decisions.ToArray(), isLoose: false, trace.FirstFairStep, trace.EndsFair);
         var outcome = exploration.Run(test, player, TracePlayer.SeedAfterEnd);
-        return new ReplayResult(outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.Steps, outcome.HasFailed ? null : player.Divergence);
+        return new ReplayResult(outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.StepCount, outcome.HasFailed ? null : player.Divergence);
     }
 
     /// <summary>Estimates how many schedule choices with more than one option an iteration makes, as the maximum over a few random walks.</summary>
@@ -52,10 +52,10 @@ public sealed class ScheduleExplorer : IExplorer
     {
         var needsEstimate = options.Strategies.Any(choice => choice.Kind is StrategyKind.Pct or StrategyKind.Delay);
         if (!needsEstimate) return 1;
-        var exploration = new Exploration(options.StepsMax, options.LivenessSteps, null);
+        var exploration = new IterationExecutor(options.StepsMax, options.LivenessStepsMax, null);
         var walk = new RandomWalk();
         var longest = 1;
-        for (var probe = 0; probe < ProbeWalks; probe++)
+        for (var probe = 0; probe < EstimationWalkCount; probe++)
         {
             var schedule = 0;
             foreach (var decision in exploration.Run(test, walk, ulong.MaxValue - (ulong)probe).Decisions)
@@ -67,51 +67,51 @@ public sealed class ScheduleExplorer : IExplorer
         return longest;
     }
 
-    private ExploreResult BuildResult(Action<IExploration> test, ExploreOptions options, Worker[] workers, TimeSpan elapsed)
+    private ExploreResult BuildResult(Action<IExploration> test, ExploreOptions options, ExplorationWorker[] workers, TimeSpan elapsed)
     {
-        var (states, schedules) = (workers[0].States, workers[0].Schedules);
+        var (states, schedules) = (workers[0].SeenStates, workers[0].SeenSchedules);
         foreach (var worker in workers.Skip(1))
         {
-            states.AddAll(worker.States);
-            schedules.AddAll(worker.Schedules);
+            states.AddAll(worker.SeenStates);
+            schedules.AddAll(worker.SeenSchedules);
         }
         var found = workers.SelectMany(worker => worker.Failures).OrderBy(failure => failure.Iteration).DistinctBy(failure => failure.Identity).ToList();
         return new ExploreResult
         {
             Explorer = Name,
-            Iterations = workers.Sum(worker => worker.Slots.Sum(slot => slot.Iterations)),
-            Steps = workers.Sum(worker => worker.Slots.Sum(slot => slot.Steps)),
-            CutOff = workers.Sum(worker => worker.CutOff),
+            Iterations = workers.Sum(worker => worker.Slots.Sum(slot => slot.IterationCount)),
+            Steps = workers.Sum(worker => worker.Slots.Sum(slot => slot.StepCount)),
+            CutOff = workers.Sum(worker => worker.TruncatedIterationCount),
             DistinctSchedules = schedules.Count,
             DistinctStates = states.Count,
             IsLowerBound = states.IsFull || schedules.IsFull,
             Elapsed = elapsed,
             Seed = options.Seed,
-            Shares = [.. workers.SelectMany(worker => worker.Slots).GroupBy(slot => slot.Choice).Select(StrategySlot.SumStatistics)],
+            Shares = [.. workers.SelectMany(worker => worker.Slots).GroupBy(slot => slot.Choice).Select(StrategyInstance.SumStatistics)],
             Search = SummarizeSearch(workers[0]),
             Failures = [.. found.Select((failure, at) => at < ShrunkFailuresMax ? VerifyAndShrink(test, options, failure) : failure)],
         };
     }
 
-    private static SearchSummary? SummarizeSearch(Worker worker)
+    private static SearchSummary? SummarizeSearch(ExplorationWorker worker)
     {
         foreach (var slot in worker.Slots)
         {
             if (slot.Strategy is not DepthFirstSearch search) continue;
-            return new SearchSummary(search.IsExhausted && search.LeftOut == 0 && search.CutOff == 0, search.IsExhausted, slot.Choice.Depth, search.LeftOut, search.CutOff, search.Pruned);
+            return new SearchSummary(search.IsExhausted && search.SkippedAlternativeCount == 0 && search.TruncatedIterationCount == 0, search.IsExhausted, slot.Choice.Depth, search.SkippedAlternativeCount, search.TruncatedIterationCount, search.PrunedIterationCount);
         }
         return null;
     }
 
     /// <summary>Replays a failure to verify that it is reproducible, and then shrinks its trace.</summary>
-    internal Failure VerifyAndShrink(Action<IExploration> test, ExploreOptions options, Failure failure)
+    internal IterationFailure VerifyAndShrink(Action<IExploration> test, ExploreOptions options, IterationFailure failure)
     {
         if (failure.Kind == FailureKind.Nondeterminism) return failure;
         var replay = Replay(test, failure.Trace, options);
         if (replay.Failure?.Identity != failure.Identity)
         {
             var second = replay.Failure is { } other ? $"\"{other.Message}\"" : $"no failure{(replay.Divergence is { } divergence ? $" ({divergence})" : "")}";
-            return Nondeterminism.ToFailure($"the same choices first led to \"{failure.Message}\" and then to {second}", failure.Trace) with
+            return NondeterminismFailure.ToFailure($"the same choices first led to \"{failure.Message}\" and then to {second}", failure.Trace) with
             {
                 Strategy = failure.Strategy,
                 Seed = failure.Seed,
@@ -119,6 +119,6 @@ public sealed class ScheduleExplorer : IExplorer
                 Details = failure.Details,
             };
         }
-        return options.ShrinkRunsMax == 0 ? failure : failure with { Shrunk = new Shrinker(test, options, failure).Shrink() };
+        return options.ShrinkRunsMax == 0 ? failure : failure with { Shrunk = new TraceShrinker(test, options, failure).Shrink() };
     }
 }

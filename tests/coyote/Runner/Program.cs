@@ -28,7 +28,7 @@ internal static class Program
 
     public static int Main(string[] args)
     {
-        if (Arguments.Parse(args) is not { } arguments)
+        if (RunnerArguments.Parse(args) is not { } arguments)
         {
             Console.Error.WriteLine(Help);
             return UsageExitCode;
@@ -36,9 +36,9 @@ internal static class Program
         var known = SuiteFinder.Find();
         try
         {
-            if (arguments.Has("list")) return ListSuites(known);
-            if (arguments.Has("canary")) return new CanaryRun(arguments).Run(known);
-            return arguments.Has("replay") ? new ReplayRun(arguments).Run(known) : new CampaignRun(arguments).Run(known);
+            if (arguments.HasOption("list")) return ListSuites(known);
+            if (arguments.HasOption("canary")) return new CanaryCheckCommand(arguments).Run(known);
+            return arguments.HasOption("replay") ? new ReplayTraceCommand(arguments).Run(known) : new ExploreSuitesCommand(arguments).Run(known);
         }
         catch (UsageException error)
         {
@@ -47,7 +47,7 @@ internal static class Program
         }
     }
 
-    private static int ListSuites(IReadOnlyList<Explorer.Suite> known)
+    private static int ListSuites(IReadOnlyList<Explorer.ExplorationSuite> known)
     {
         foreach (var suite in known)
         {

@@ -6,7 +6,7 @@ namespace Membership.Exploration;
 /// <summary>Finds the suites in every <c>Membership.Exploration*.dll</c> in the runner's directory.</summary>
 internal static class SuiteFinder
 {
-    public static IReadOnlyList<Suite> Find()
+    public static IReadOnlyList<ExplorationSuite> Find()
     {
         var suites = Directory.GetFiles(AppContext.BaseDirectory, "Membership.Exploration*.dll")
             .Order(StringComparer.Ordinal)

@@ -7,15 +7,15 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests <c>mbr auth</c>, <c>mbr ca</c> and the TLS options needed to connect to a remote daemon.</summary>
 public sealed class AuthTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
     public async Task Whoami_prints_identity_role_and_the_rule_that_granted_it()
     {
-        var run = await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon()), "auth", "whoami");
-        var json = (await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon()), "auth", "whoami", "--json")).Json;
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon()), "auth", "whoami");
+        var json = (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon()), "auth", "whoami", "--json")).Json;
 
         Assert.Equal((0, "uid:0 pid:1 has the role admin: root is admin\n"), (run.ExitCode, run.Output));
         Assert.Equal("admin", json.GetProperty("role").GetString());
@@ -30,9 +30,9 @@ public sealed class AuthTests : IDisposable
     public async Task Can_i_accepts_grpc_methods_and_mbr_commands(string methodOrCommand, string method)
     {
         string? receivedMethod = null;
-        var daemon = new FakeDaemon { WhoAmI = request => CreateResponse(receivedMethod = request.Can, allowed: true) };
+        var daemon = new FakeDaemon { OnWhoAmI = request => CreateResponse(receivedMethod = request.Can, allowed: true) };
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), ["auth", "can-i", .. methodOrCommand.Split(' ')]);
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["auth", "can-i", .. methodOrCommand.Split(' ')]);
 
         Assert.Equal((0, method), (run.ExitCode, receivedMethod));
         Assert.StartsWith($"yes: {method} requires the role admin; cert:x has the role read", run.Output, StringComparison.Ordinal);
@@ -41,10 +41,10 @@ public sealed class AuthTests : IDisposable
     [Fact]
     public async Task Can_i_exits_5_if_denied_and_64_for_an_unknown_command()
     {
-        var daemon = new FakeDaemon { WhoAmI = request => CreateResponse(request.Can, allowed: false) };
+        var daemon = new FakeDaemon { OnWhoAmI = request => CreateResponse(request.Can, allowed: false) };
 
-        var denied = await MbrRun.WithDaemons(FakeConnector.To(daemon), "auth", "can-i", "node", "stop", "--json");
-        var unknownCommand = await MbrRun.WithDaemons(FakeConnector.To(daemon), "auth", "can-i", "fly");
+        var denied = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "auth", "can-i", "node", "stop", "--json");
+        var unknownCommand = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "auth", "can-i", "fly");
 
         Assert.Equal(5, denied.ExitCode);
         Assert.False(denied.Json.GetProperty("allowed").GetBoolean());
@@ -98,7 +98,7 @@ public sealed class AuthTests : IDisposable
     {
         await Run("ca", "init", "--dir", _scratch["pki"]);
 
-        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = new OffsetClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir", _scratch["pki"]);
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = new OffsetClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir", _scratch["pki"]);
 
         Assert.Equal(exitCode, run.ExitCode);
         if (exitCode != 0) Assert.Matches("^MB1610 the CA certificate in .* is valid from .* UTC to .* UTC, but this host's clock shows ", run.Error);
@@ -134,7 +134,7 @@ public sealed class AuthTests : IDisposable
     {
         var none = await Run("status", "--socket", "https://127.0.0.1:1");
         var some = await Run("status", "--socket", "https://127.0.0.1:1", "--tls-ca", "ca.pem");
-        var missing = await MbrRun.WithSetup(new MbrSetup(new Run.DaemonConnector(static _ => null))
+        var missing = await MbrRun.RunWithSetupAsync(new MbrSetup(new Run.DaemonConnector(static _ => null))
         {
             Environment = new() { ["MBR_SOCKET"] = "https://127.0.0.1:1", ["MBR_TLS_CA"] = _scratch["ca"], ["MBR_TLS_CERT"] = _scratch["c"], ["MBR_TLS_KEY"] = _scratch["k"] },
         }, "status");
@@ -152,10 +152,10 @@ public sealed class AuthTests : IDisposable
     [InlineData("MBR_TLS_KEY")]
     public async Task Incomplete_tls_settings_affect_only_remote_connections(string variable)
     {
-        var setup = new MbrSetup(FakeConnector.To(new FakeDaemon())) { Environment = new() { [variable] = _scratch["one"] } };
+        var setup = new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon())) { Environment = new() { [variable] = _scratch["one"] } };
 
-        var local = await MbrRun.WithSetup(setup, "auth", "whoami");
-        var remote = await MbrRun.WithSetup(setup, "auth", "whoami", "--socket", "https://127.0.0.1:1");
+        var local = await MbrRun.RunWithSetupAsync(setup, "auth", "whoami");
+        var remote = await MbrRun.RunWithSetupAsync(setup, "auth", "whoami", "--socket", "https://127.0.0.1:1");
 
         Assert.True(local.ExitCode == 0, local.Error);
         Assert.Equal((64, "MB1210"), (remote.ExitCode, remote.Error.Split(' ')[0]));
@@ -165,5 +165,5 @@ public sealed class AuthTests : IDisposable
         new() { Identity = "cert:x", Role = Role.Read, Because = $"asked about {can}", Allowed = allowed, Needed = Role.Admin };
 
     // Uses the real clock, because certificate validity is checked against the host's time.
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
 }

@@ -43,9 +43,9 @@ public sealed class BenchTests
         const int Messages = 5000;
         using var window = new SendWindow(new BenchOptions([], false, 64, TimeSpan.Zero, TimeSpan.Zero, Messages, 100_000, DeliveryLevel.Agreed, false));
         var started = TimeProvider.System.GetTimestamp();
-        window.Begin();
+        window.StartSchedule();
         var requests = 0;
-        while (window.Sent < Messages)
+        while (window.SentCount < Messages)
         {
             var count = await window.WaitForNextBatchAsync(CancellationToken.None);
             Assert.True(window.GetSendTimestampNs((uint)count - 1) <= TimeProvider.System.GetTimestamp());
@@ -78,7 +78,7 @@ public sealed class BenchTests
     [InlineData("", null)]
     public void Cpu_time_is_parsed_after_the_last_parenthesis_of_proc_stat(string stat, double? microseconds)
     {
-        Assert.Equal(microseconds, DaemonCost.ParseStat(stat));
+        Assert.Equal(microseconds, DaemonUsageSample.ParseCpuMicroseconds(stat));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(2);
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--senders", "0.sock,1.sock", "--seconds", "200ms", "--warmup", "20ms", "--json", "--idle-first", "--outstanding", "4");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--senders", "0.sock,1.sock", "--seconds", "200ms", "--warmup", "20ms", "--json", "--idle-first", "--outstanding", "4");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -100,7 +100,7 @@ public sealed class BenchTests
             Assert.True(latency.GetProperty("p50").GetDouble() <= latency.GetProperty("p99").GetDouble());
             Assert.True(latency.GetProperty("p99").GetDouble() <= latency.GetProperty("p99_9").GetDouble());
         }
-        Assert.Equal(2 * 2 * Benchmark.IdleMessages, json.GetProperty("idle_first_us").GetProperty("count").GetInt64());
+        Assert.Equal(2 * 2 * MessagingBenchmark.IdleMessagesPerSender, json.GetProperty("idle_first_us").GetProperty("count").GetInt64());
         Assert.Equal(0, json.GetProperty("order_errors").GetInt64());
         Assert.True(json.GetProperty("cpu_us_per_message").GetDouble() >= 0);
     }
@@ -110,7 +110,7 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { Clock = new(TimeSpan.FromMilliseconds(4)) };
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--rate", "500", "--outstanding", "100", "--seconds", "1s", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--rate", "500", "--outstanding", "100", "--seconds", "1s", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         var due = 1 + (ring.Clock.GetTimestamp() / 2_000_000);
@@ -122,7 +122,7 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldDrop = static number => number == 5 };
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--timeout", "2s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--timeout", "2s", "--json");
 
         Assert.NotEqual(0, run.ExitCode);
         Assert.Matches("MB1801|waiting for the last messages", run.Error);
@@ -133,7 +133,7 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldDisconnect = static number => number == 5 };
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--outstanding", "4", "--json");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--outstanding", "4", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -148,7 +148,7 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldWithhold = static number => number > 10 };
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--timeout", "2s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--timeout", "2s", "--json");
 
         Assert.Contains("waiting for the last messages", run.Error, StringComparison.Ordinal);
         Assert.InRange(ring.OrderedCount, 10UL, 14UL);
@@ -159,7 +159,7 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldDuplicate = static number => number == 5 };
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--json");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -172,7 +172,7 @@ public sealed class BenchTests
         var ring = new LoopbackRing(1);
         ring.Clock.StopThrottling();
 
-        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--receive-only", "--seconds", "100ms", "--warmup", "0s");
+        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--receive-only", "--seconds", "100ms", "--warmup", "0s");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1802", run.Error, StringComparison.Ordinal);
@@ -188,7 +188,7 @@ public sealed class BenchTests
     [InlineData("--level maybe", "MB1001")]
     public async Task Values_outside_their_limits_are_usage_errors(string options, string code)
     {
-        var run = await MbrRun.WithDaemons(new FakeConnector(), ["bench", "ring", .. options.Split(' ')]);
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), ["bench", "ring", .. options.Split(' ')]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
@@ -230,10 +230,10 @@ public sealed class BenchTests
                 var stream = _streams[index].Reader;
                 daemons.Add($"{index}.sock", new FakeDaemon
                 {
-                    Status = Clusters.Healthy(),
-                    Stream = { ToResponse(new RingEvent { View = Clusters.View(1, [1, 2]) }) },
-                    LiveStream = stream.ReadAllAsync,
-                    Receipt = (_, payload, _) => Order(payload),
+                    Status = SampleClusterStatuses.Healthy(),
+                    SubscribeResponses = { ToResponse(new RingEvent { View = SampleClusterStatuses.CreateView(1, [1, 2]) }) },
+                    LiveSubscribeResponses = stream.ReadAllAsync,
+                    ReceiptFactory = (_, payload, _) => Order(payload),
                 });
             }
             return new MbrSetup(daemons) { Time = Clock };

@@ -10,7 +10,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests <c>mbr check</c> and <c>mbr doctor</c>: the reported state, the exit code and each output format.</summary>
 public sealed class CheckTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -29,7 +29,7 @@ public sealed class CheckTests : IDisposable
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, string line) => MbrRun.WithDaemons(FakeConnector.To(daemon), line.Split(' '));
+    private static Task<MbrRun> Run(FakeDaemon daemon, string line) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), line.Split(' '));
 
     [Theory]
     [InlineData(3, true, true, "", 0, "QUORUM OK - quorate, 3 of 3 votes, need 2 | quorate=1 votes=3 needed=2 expected=3 spare=1 missing=0")]
@@ -40,7 +40,7 @@ public sealed class CheckTests : IDisposable
     [InlineData(2, true, true, " --crit 1", 2, "QUORUM CRITICAL - quorate")]
     public async Task Quorum_check_state_depends_on_spare_votes_and_missing_nodes(int votes, bool quorate, bool present, string extraArguments, int exitCode, string expected)
     {
-        var run = await Run(CreateDaemon(Clusters.Healthy(), (ulong)votes, quorate, present), "check quorum" + extraArguments);
+        var run = await Run(CreateDaemon(SampleClusterStatuses.Healthy(), (ulong)votes, quorate, present), "check quorum" + extraArguments);
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -54,7 +54,7 @@ public sealed class CheckTests : IDisposable
     [InlineData(0, 0, false, 2, "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
     public async Task Exclusive_check_is_ok_only_while_no_other_node_can_act_and_otherwise_critical(long forMs, long inMs, bool quorate, int exitCode, string expected)
     {
-        var daemon = CreateDaemon(Clusters.Healthy(), votes: 2, quorate, present: false);
+        var daemon = CreateDaemon(SampleClusterStatuses.Healthy(), votes: 2, quorate, present: false);
         (daemon.QuorumStates[0].QuorateUntilNs, daemon.QuorumStates[0].ExclusiveFromNs) = quorate ? (9, 8) : (0, 0);
         (daemon.QuorumStates[0].QuorateForMs, daemon.QuorumStates[0].ExclusiveInMs) = (forMs, inMs);
 
@@ -71,7 +71,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Exclusive_option_cannot_be_combined_with_a_threshold()
     {
-        Assert.Equal(64, (await Run(CreateDaemon(Clusters.Healthy()), "check quorum --exclusive --warn 1")).ExitCode);
+        Assert.Equal(64, (await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --exclusive --warn 1")).ExitCode);
     }
 
     [Fact]
@@ -82,20 +82,20 @@ public sealed class CheckTests : IDisposable
         Assert.Equal(CheckState.Ok, CheckAfter(499).State);
         Assert.Equal(CheckState.Critical, CheckAfter(500).State);
 
-        CheckResult CheckAfter(long milliseconds) => ClusterChecks.CheckExclusive(ExclusiveTime.FromQuorum(quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
+        CheckResult CheckAfter(long milliseconds) => ClusterChecks.CheckQuorumAndLeaseExpiry(ExclusiveTime.FromQuorum(quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
     }
 
     [Fact]
     public async Task Link_check_state_depends_on_down_links_and_unreachable_peers()
     {
-        var down = Clusters.Healthy();
+        var down = SampleClusterStatuses.Healthy();
         down.Nodes[0].Links[1].State = LinkState.OneWay;
 
-        var healthy = await Run(CreateDaemon(Clusters.Healthy()), "check links");
+        var healthy = await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check links");
         var warning = await Run(CreateDaemon(down), "check links");
         var tolerated = await Run(CreateDaemon(down), "check links --warn 2");
         var counted = await Run(CreateDaemon(down), "check links --crit 1");
-        var lost = await Run(CreateDaemon(Clusters.Degraded()), "check links");
+        var lost = await Run(CreateDaemon(SampleClusterStatuses.Degraded()), "check links");
 
         Assert.Equal((0, 7, 0, 2, 2), (healthy.ExitCode, warning.ExitCode, tolerated.ExitCode, counted.ExitCode, lost.ExitCode));
         Assert.Equal("LINKS OK - 8 of 8 links up | up=8 down=0 peers_without_link=0 loss_max=0\n", healthy.Output);
@@ -120,7 +120,7 @@ public sealed class CheckTests : IDisposable
         var web = new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = 1, Wanted = 1 };
         var db = new ResourceStatus { Name = "db", State = ResourceState.Stopped, Stopped = true, Reason = "so it is" };
         var table = new ResourceTable { Resources = { web, db }, Nodes = { new ResourceNode { Node = 1, Name = "n1" }, new ResourceNode { Node = 2, Name = "n2" } }, Quorate = true };
-        var (words, status) = (scenario.Split(' ', 2), Clusters.Healthy());
+        var (words, status) = (scenario.Split(' ', 2), SampleClusterStatuses.Healthy());
         switch (words[0])
         {
             case "blocked": db.State = ResourceState.Blocked; break;
@@ -146,7 +146,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Resource_check_is_ok_without_resources()
     {
-        var run = await Run(new FakeDaemon { Status = Clusters.Healthy(), Resources = new ResourceTable() }, "check resources");
+        var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy(), Resources = new ResourceTable() }, "check resources");
 
         Assert.Equal((0, true), (run.ExitCode, run.Output.StartsWith("RESOURCES OK - no resources are configured | ", StringComparison.Ordinal)));
     }
@@ -154,8 +154,8 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Nagios_format_uses_nagios_exit_codes()
     {
-        var (ok, warning, critical) = (await Run(CreateDaemon(Clusters.Healthy()), "check quorum --format nagios"), await Run(CreateDaemon(Clusters.Healthy()), "check quorum --format nagios --warn 9"), await Run(CreateDaemon(Clusters.Healthy()), "check quorum --format nagios --crit 9"));
-        var unknown = await MbrRun.WithDaemons(new FakeConnector(), ["check", "quorum", "--format", "nagios"]);
+        var (ok, warning, critical) = (await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios"), await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios --warn 9"), await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios --crit 9"));
+        var unknown = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), ["check", "quorum", "--format", "nagios"]);
 
         Assert.Equal((0, 1, 2, 3), (ok.ExitCode, warning.ExitCode, critical.ExitCode, unknown.ExitCode));
         Assert.StartsWith("QUORUM UNKNOWN - ", unknown.Output, StringComparison.Ordinal);
@@ -164,8 +164,8 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Json_output_has_state_exit_code_and_values()
     {
-        var run = await Run(CreateDaemon(Clusters.Degraded()), "check links --json");
-        var format = await Run(CreateDaemon(Clusters.Degraded()), "check links --format json");
+        var run = await Run(CreateDaemon(SampleClusterStatuses.Degraded()), "check links --json");
+        var format = await Run(CreateDaemon(SampleClusterStatuses.Degraded()), "check links --format json");
 
         Assert.Equal(2, run.ExitCode);
         Assert.Equal("critical", run.Json.GetProperty("state").GetString());
@@ -177,7 +177,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Prometheus_text_has_one_help_and_type_for_each_family_and_escaped_labels()
     {
-        var daemon = CreateDaemon(Clusters.Healthy());
+        var daemon = CreateDaemon(SampleClusterStatuses.Healthy());
         daemon.Status!.Nodes[0].Name = "a\"\\\n\e";
 
         var quorum = await Run(daemon, "check quorum --format prometheus");
@@ -207,8 +207,8 @@ public sealed class CheckTests : IDisposable
     [InlineData("check resources")]
     public async Task Unreachable_daemon_prints_state_unknown_on_standard_output(string line)
     {
-        var run = await MbrRun.WithDaemons(new FakeConnector(), line.Split(' '));
-        var json = await MbrRun.WithDaemons(new FakeConnector(), [.. line.Split(' '), "--json"]);
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), line.Split(' '));
+        var json = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), [.. line.Split(' '), "--json"]);
 
         Assert.Equal((3, 3), (run.ExitCode, json.ExitCode));
         Assert.Matches("^(QUORUM|LINKS|RESOURCES) UNKNOWN - MB1201 cannot reach the daemon", run.Output);
@@ -221,13 +221,13 @@ public sealed class CheckTests : IDisposable
     [InlineData("check links --format xml")]
     public async Task Invalid_threshold_or_format_exits_64(string line)
     {
-        Assert.Equal(64, (await Run(CreateDaemon(Clusters.Healthy()), line)).ExitCode);
+        Assert.Equal(64, (await Run(CreateDaemon(SampleClusterStatuses.Healthy()), line)).ExitCode);
     }
 
     [Fact]
     public async Task Malicious_node_name_cannot_inject_performance_data_or_lines()
     {
-        var daemon = CreateDaemon(Clusters.Degraded());
+        var daemon = CreateDaemon(SampleClusterStatuses.Degraded());
         daemon.Status!.Nodes[2].Name = "x | up=9\ny\e[2J";
 
         var run = await Run(daemon, "check links");
@@ -241,8 +241,8 @@ public sealed class CheckTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch["membership.yaml"], configuration);
         Directory.CreateDirectory(_scratch["state"], UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        return await MbrRun.WithSetup(
-            new MbrSetup(daemons) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System },
+        return await MbrRun.RunWithSetupAsync(
+            new MbrSetup(daemons) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System },
             ["doctor", "--config", _scratch["membership.yaml"], "--state-dir", _scratch["state"], .. extraArguments]);
     }
 
@@ -259,7 +259,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Doctor_works_without_a_daemon_and_suggests_starting_it()
     {
-        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
 
         var run = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--json");
 
@@ -277,7 +277,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Doctor_reports_errors_in_configuration_key_ports_and_state_directory()
     {
-        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
         File.SetUnixFileMode(_scratch["web.key"], (UnixFileMode)0b110_100_100);
         var readableKey = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--node", "n1");
         File.SetUnixFileMode(_scratch["web.key"], (UnixFileMode)0b110_000_000);
@@ -298,7 +298,7 @@ public sealed class CheckTests : IDisposable
         Assert.All((MbrRun[])[readableKey, foreignAddress, typo, portInUse], static run => Assert.Equal(2, run.ExitCode));
     }
 
-    private static Finding FindFinding(GetStatusResponse status, string check) => ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
+    private static DoctorFinding FindFinding(GetStatusResponse status, string check) => ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
 
     private static ProblemList NoProblems => ProblemList.FromStatus(new GetStatusResponse { NextFailure = "nothing" });
 
@@ -330,7 +330,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void All_findings_are_ok_for_a_healthy_cluster()
     {
-        Assert.All(ClusterFindings.FromStatus(new GetStatusResponse(Clusters.Healthy()) { Dropped = { ["bad_tag"] = 0 } }), static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
+        Assert.All(ClusterFindings.FromStatus(new GetStatusResponse(SampleClusterStatuses.Healthy()) { Dropped = { ["bad_tag"] = 0 } }), static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
     }
 
     [Theory]
@@ -341,7 +341,7 @@ public sealed class CheckTests : IDisposable
     [InlineData("disk-full:n1", "disk-full")]
     public void Doctor_reports_each_problem_under_its_check_name(string id, string check)
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.Problems.Add(new Problem { Id = id, Level = ProblemLevel.Warning, Text = "so it is" });
 
         Assert.Equal((CheckState.Warning, "so it is"), (FindFinding(status, check).State, FindFinding(status, check).Text));
@@ -350,7 +350,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Doctor_reports_a_suspended_daemon_instead_of_a_port_conflict()
     {
-        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
         using var frozen = Process.Start("sleep", "600");
         try
         {
@@ -381,12 +381,12 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Doctor_reports_drift_between_the_file_and_the_active_configuration()
     {
-        var invalidFile = ClusterFindings.CheckDrift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
-        var reload = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
+        var invalidFile = ClusterFindings.CheckConfigurationDrift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
+        var reload = ClusterFindings.CheckConfigurationDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
 
         Assert.Equal(CheckState.Critical, invalidFile.State);
         Assert.Equal((CheckState.Warning, "copy the same file to all nodes, then run this once on any node: mbr config reload"), (reload.State, reload.Fix));
-        Assert.Equal(CheckState.Ok, ClusterFindings.CheckDrift(new ReloadResponse()).State);
+        Assert.Equal(CheckState.Ok, ClusterFindings.CheckConfigurationDrift(new ReloadResponse()).State);
     }
 
     [Theory]
@@ -396,7 +396,7 @@ public sealed class CheckTests : IDisposable
     [InlineData("api.socket", "to apply api.socket, restart membershipd on each node, one at a time")]
     public void Rolling_restart_is_advised_only_if_it_cannot_partition_the_cluster(string setting, string fix)
     {
-        var drift = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = setting, NeedsRestart = true } } });
+        var drift = ClusterFindings.CheckConfigurationDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = setting, NeedsRestart = true } } });
 
         Assert.StartsWith(fix, drift.Fix, StringComparison.Ordinal);
     }
@@ -404,7 +404,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Changed_addresses_require_a_restart_of_only_the_affected_nodes()
     {
-        var drift = ClusterFindings.CheckDrift(new ReloadResponse
+        var drift = ClusterFindings.CheckConfigurationDrift(new ReloadResponse
         {
             Differences =
             {
@@ -418,44 +418,44 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Doctor_findings_repeat_the_problems_reported_by_the_daemon()
     {
-        var status = Clusters.Degraded();
+        var status = SampleClusterStatuses.Degraded();
         status.Problems[1].HiddenMs = 1;
         status.Problems.Add(new Problem { Id = "resource-down:web", Level = ProblemLevel.Critical, Text = "web has failed.", Command = "mbr why web" });
 
-        Assert.Equal(new Finding("nodes", CheckState.Warning, "n3 was stopped and left the cluster.", "Start it; on n3: systemctl start membershipd"), FindFinding(status, "nodes"));
-        Assert.Equal(new Finding("links", CheckState.Ok, "hidden: Link B between n2 and n4 is down.", "Look at the cable, the switch and the interface"), FindFinding(status, "links"));
-        Assert.Equal(new Finding("resource-down", CheckState.Critical, "web has failed.", "mbr why web"), FindFinding(status, "resource-down"));
+        Assert.Equal(new DoctorFinding("nodes", CheckState.Warning, "n3 was stopped and left the cluster.", "Start it; on n3: systemctl start membershipd"), FindFinding(status, "nodes"));
+        Assert.Equal(new DoctorFinding("links", CheckState.Ok, "hidden: Link B between n2 and n4 is down.", "Look at the cable, the switch and the interface"), FindFinding(status, "links"));
+        Assert.Equal(new DoctorFinding("resource-down", CheckState.Critical, "web has failed.", "mbr why web"), FindFinding(status, "resource-down"));
         Assert.Equal("4 of 5 votes, need 3", FindFinding(status, "quorum").Text);
     }
 
     [Fact]
     public void Timer_delay_is_a_warning_from_a_quarter_of_the_link_timeout()
     {
-        Assert.Equal(CheckState.Ok, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(149), 600).State);
-        Assert.Equal(CheckState.Warning, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(150), 600).State);
-        Assert.Equal(CheckState.Warning, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(150), 0).State);
+        Assert.Equal(CheckState.Ok, HostChecks.EvaluateSchedulingStalls(TimeSpan.FromMilliseconds(149), 600).State);
+        Assert.Equal(CheckState.Warning, HostChecks.EvaluateSchedulingStalls(TimeSpan.FromMilliseconds(150), 600).State);
+        Assert.Equal(CheckState.Warning, HostChecks.EvaluateSchedulingStalls(TimeSpan.FromMilliseconds(150), 0).State);
     }
 
     [Fact]
     public async Task Doctor_runs_the_cluster_checks_if_a_daemon_is_running()
     {
-        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
-        var daemon = CreateDaemon(Clusters.Healthy());
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        var daemon = CreateDaemon(SampleClusterStatuses.Healthy());
 
-        var run = await RunDoctor(FakeConnector.To(daemon), CreateConfiguration("127.0.0.1:5999"), "--socket", "/run/membership/api.sock", "--json");
+        var run = await RunDoctor(FakeConnector.ForDaemon(daemon), CreateConfiguration("127.0.0.1:5999"), "--socket", "/run/membership/api.sock", "--json");
 
         var checks = run.Json.GetProperty("findings").EnumerateArray().Select(static each => each.GetProperty("check").GetString()).ToList();
         Assert.Subset(checks.ToHashSet()!, new HashSet<string> { "daemon", "nodes", "links", "mtu", "versions", "keys", "digests", "quorum", "drift" });
-        Assert.Equal(new ReloadRequest { Apply = false }, Assert.Single(daemon.Requests));
+        Assert.Equal(new ReloadRequest { Apply = false }, Assert.Single(daemon.RecordedRequests));
     }
 
     [Fact]
     public async Task Doctor_skips_a_check_whose_request_times_out()
     {
-        var daemon = CreateDaemon(Clusters.Healthy());
+        var daemon = CreateDaemon(SampleClusterStatuses.Healthy());
         daemon.Status!.Dropped.Clear();
-        daemon.Reload = null;
-        var run = await RunDoctor(FakeConnector.To(daemon), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "2s");
+        daemon.ReloadResult = null;
+        var run = await RunDoctor(FakeConnector.ForDaemon(daemon), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "2s");
 
         Assert.Contains("? skipped  drift         MB1206", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("broken  ", run.Output, StringComparison.Ordinal);

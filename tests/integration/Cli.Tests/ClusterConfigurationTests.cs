@@ -8,44 +8,44 @@ public class ClusterConfigurationTests
     private static readonly ConfigurationDifference TokenDifference = new() { What = "timing.token", Running = "1s", File = "2s" };
     private static readonly ConfigurationDifference WindowDifference = new() { What = "ring.window", Running = "512KiB", File = "1MiB", NeedsRestart = true };
 
-    private static GetConfigurationResponse Settled => new()
+    private static GetConfigurationResponse SettledConfiguration => new()
     {
         Digest = "00000000000000bb",
         Settled = true,
         State = "the configuration 00000000000000bb is in force on all 3 nodes",
-        Files = { File(1, NodeFileState.InForce), File(2, NodeFileState.InForce), File(3, NodeFileState.InForce) },
+        Files = { CreateNodeFile(1, NodeFileState.InForce), CreateNodeFile(2, NodeFileState.InForce), CreateNodeFile(3, NodeFileState.InForce) },
     };
 
-    private static GetConfigurationResponse Waiting => new()
+    private static GetConfigurationResponse PendingConfiguration => new()
     {
         Digest = "00000000000000aa",
         State = "waits for n3, whose file is another: copy the file to n3, then mbr config reload",
-        Files = { File(1, NodeFileState.Differs, TokenDifference, WindowDifference), File(2, NodeFileState.Differs, TokenDifference, WindowDifference), File(3, NodeFileState.InForce) },
+        Files = { CreateNodeFile(1, NodeFileState.Differs, TokenDifference, WindowDifference), CreateNodeFile(2, NodeFileState.Differs, TokenDifference, WindowDifference), CreateNodeFile(3, NodeFileState.InForce) },
     };
 
-    private static NodeFile File(uint node, NodeFileState state, params ConfigurationDifference[] differences) =>
+    private static NodeFile CreateNodeFile(uint node, NodeFileState state, params ConfigurationDifference[] differences) =>
         new() { Node = node, Name = $"n{node}", State = state, Digest = state == NodeFileState.InForce ? "00000000000000aa" : "", Differences = { differences } };
 
     private static Task<MbrRun> Run(FakeDaemon daemon, string line) =>
-        MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { ErrorIsTerminal = true, Time = TimeProvider.System }, line.Split(' '));
+        MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { ErrorIsTerminal = true, Time = TimeProvider.System }, line.Split(' '));
 
     private static FakeDaemon CreateDaemon(ReloadResponse reload, params GetConfigurationResponse[] configurations)
     {
-        var daemon = new FakeDaemon { Status = Clusters.Healthy(), Reload = reload };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), ReloadResult = reload };
         foreach (var response in configurations)
-            daemon.Configurations.Enqueue(response);
+            daemon.ConfigurationResponses.Enqueue(response);
         return daemon;
     }
 
     [Fact]
     public async Task Reload_applies_to_all_members_and_waits_until_the_new_configuration_is_active()
     {
-        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference, WindowDifference }, Cluster = Waiting }, Waiting, Settled);
+        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference, WindowDifference }, Cluster = PendingConfiguration }, PendingConfiguration, SettledConfiguration);
 
         var run = await Run(daemon, "config reload");
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Equal([new ReloadRequest(), new ReloadRequest { Apply = true, Everywhere = true }], daemon.Requests);   // A dry run comes first, to find the effects of the change.
+        Assert.Equal([new ReloadRequest(), new ReloadRequest { Apply = true, Everywhere = true }], daemon.RecordedRequests);   // A dry run comes first, to find the effects of the change.
         Assert.Equal("""
             changes (active -> file):
               timing.token: 1s -> 2s
@@ -54,13 +54,13 @@ public class ClusterConfigurationTests
             to apply ring.window, restart membershipd on all nodes at the same time with the same file: nodes with different values cannot communicate.
 
             """, run.Output);
-        Assert.Equal($"{Waiting.State}\n", run.Error);   // The progress line is printed only once.
+        Assert.Equal($"{PendingConfiguration.State}\n", run.Error);   // The progress line is printed only once.
     }
 
     [Fact]
     public async Task Reload_timeout_exits_6_and_reports_the_lagging_node_and_the_fix()
     {
-        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference }, Cluster = Waiting }, Waiting), "config reload --wait 1ms --json");
+        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference }, Cluster = PendingConfiguration }, PendingConfiguration), "config reload --wait 1ms --json");
 
         Assert.Equal(6, run.ExitCode);
         Assert.False(run.Json.GetProperty("cluster").GetProperty("settled").GetBoolean());
@@ -106,9 +106,9 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Diff_groups_nodes_with_identical_files_and_lists_nodes_whose_file_is_unknown()
     {
-        var cluster = Waiting;
-        cluster.Files.Add([File(4, NodeFileState.Absent), File(5, NodeFileState.Old)]);
-        cluster.Files.Add(new NodeFile(File(6, NodeFileState.Unreadable)) { Problem = "line 3: quorom is no option" });
+        var cluster = PendingConfiguration;
+        cluster.Files.Add([CreateNodeFile(4, NodeFileState.Absent), CreateNodeFile(5, NodeFileState.Old)]);
+        cluster.Files.Add(new NodeFile(CreateNodeFile(6, NodeFileState.Unreadable)) { Problem = "line 3: quorom is no option" });
 
         var run = await Run(CreateDaemon(new ReloadResponse(), cluster), "config diff");
 
@@ -129,8 +129,8 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Diff_exits_0_if_all_files_match_the_active_configuration()
     {
-        var text = await Run(CreateDaemon(new ReloadResponse(), Settled), "config diff");
-        var json = await Run(CreateDaemon(new ReloadResponse(), Settled), "config diff --json");
+        var text = await Run(CreateDaemon(new ReloadResponse(), SettledConfiguration), "config diff");
+        var json = await Run(CreateDaemon(new ReloadResponse(), SettledConfiguration), "config diff --json");
 
         Assert.Equal((0, 0), (text.ExitCode, json.ExitCode));
         Assert.StartsWith("n1 n2 n3: matches the active configuration\n", text.Output, StringComparison.Ordinal);
@@ -140,7 +140,7 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Reload_prints_the_caution_from_the_dry_run()
     {
-        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Cluster = Settled, Caution = "n4 does not run yet and will count." }), "config reload");
+        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Cluster = SettledConfiguration, Caution = "n4 does not run yet and will count." }), "config reload");
 
         Assert.Equal((0, "caution: n4 does not run yet and will count.\n"), (run.ExitCode, run.Error));
     }
@@ -148,7 +148,7 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Pending_restart_is_reported_by_both_diff_and_reload()
     {
-        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Cluster = Settled }, Settled);
+        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Cluster = SettledConfiguration }, SettledConfiguration);
         daemon.Status!.Problems.Add(new Problem { Id = "restart-needed:n3", About = "n3", Text = "nodes.n3.links waits.", Next = "Restart n3.", Command = "systemctl restart membershipd", On = "n3" });   // CreateDaemon sets Status.
 
         var diff = await Run(daemon, "config diff");

@@ -11,7 +11,7 @@ public sealed class CommandGuardTests : IDisposable
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private readonly string _folder = Directory.CreateTempSubdirectory("guard").FullName;
     private readonly CommandDeadline _deadline = CommandDeadline.Create();
-    private readonly GuardConnection _guard = GuardConnection.Start(Path.Combine(AppContext.BaseDirectory, "mbr"));
+    private readonly CommandGuardConnection _guard = CommandGuardConnection.Start(Path.Combine(AppContext.BaseDirectory, "mbr"));
 
     [Fact]
     public async Task Expired_deadline_kills_the_command_and_its_descendants()
@@ -62,9 +62,9 @@ public sealed class CommandGuardTests : IDisposable
         await File.WriteAllTextAsync(program, $"#!/bin/sh\nexec setpriv --bounding-set -kill '{Path.Combine(AppContext.BaseDirectory, "mbr")}' \"$@\"\n");
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         File.SetUnixFileMode(_folder, File.GetUnixFileMode(_folder) | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute);
-        using var guard = GuardConnection.Start(program);
+        using var guard = CommandGuardConnection.Start(program);
         _deadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
-        guard.SendRequest(new GuardRequest("orders", 7, null, ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "/bin/sh", "-c", $"mkdir {startedMarker}; sleep 1; exit 5"]), _deadline);
+        guard.SendRequest(new GuardedCommandRequest("orders", 7, null, ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "/bin/sh", "-c", $"mkdir {startedMarker}; sleep 1; exit 5"]), _deadline);
         Assert.True(SpinWait.SpinUntil(() => Directory.Exists(startedMarker), WaitTimeout));
 
         guard.RequestTermination();
@@ -87,7 +87,7 @@ public sealed class CommandGuardTests : IDisposable
         var file = Path.Combine(_folder, "left");
         var startOrphan = $"setsid -f sh -c 'echo $$ > {file}.new; mv {file}.new {file}; exec sleep 300'; while [ ! -e {file}.known ]; do sleep 0.01; done";
         _deadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
-        _guard.SendRequest(new GuardRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{startOrphan}; {script}"]), _deadline);
+        _guard.SendRequest(new GuardedCommandRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{startOrphan}; {script}"]), _deadline);
         for (var until = CommandDeadline.TimestampAfter(WaitTimeout); !File.Exists(file); await Task.Delay(5)) Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "the command did not start its orphan process");
         var orphan = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value.Key;
         await File.WriteAllTextAsync($"{file}.known", "");

@@ -10,7 +10,7 @@ public sealed class CommandLineTests
     [InlineData("version --nonsense")]
     public async Task Invalid_command_line_exits_64_and_refers_to_the_help(string line)
     {
-        var run = await MbrRun.WithDaemons(new FakeConnector(), line.Split(' '));
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), line.Split(' '));
 
         Assert.Equal(64, run.ExitCode);
         Assert.StartsWith("MB1001 invalid command line: ", run.Error, StringComparison.Ordinal);
@@ -34,7 +34,7 @@ public sealed class CommandLineTests
     [InlineData("--json version", "--json must follow the command")]
     public async Task Usage_error_names_the_invalid_argument_and_suggests_a_correction(string line, string problem)
     {
-        var run = await MbrRun.WithDaemons(new FakeConnector(), line.Split(' '));
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), line.Split(' '));
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains($"invalid command line: {problem}", run.Error, StringComparison.Ordinal);
@@ -51,7 +51,7 @@ public sealed class CommandLineTests
     public async Task Empty_or_overlong_lock_name_is_a_usage_error(string verb, int length)
     {
         string[] command = verb == "run" ? ["--", "/bin/true"] : [];
-        var run = await MbrRun.WithDaemons(new FakeConnector(), ["lock", verb, new string('x', length), .. command]);
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), ["lock", verb, new string('x', length), .. command]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains($"invalid command line: a lock name must be 1 to 255 bytes long, but this one is {length} bytes", run.Error, StringComparison.Ordinal);
@@ -60,8 +60,8 @@ public sealed class CommandLineTests
     [Fact]
     public async Task Help_subcommand_prints_the_same_as_the_help_option()
     {
-        var subcommand = await MbrRun.WithDaemons(new FakeConnector(), "help", "quorum", "watch");
-        var option = await MbrRun.WithDaemons(new FakeConnector(), "quorum", "watch", "--help");
+        var subcommand = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "help", "quorum", "watch");
+        var option = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "quorum", "watch", "--help");
 
         Assert.Equal((0, option.Output), (subcommand.ExitCode, subcommand.Output));
         Assert.Contains("Show the current quorum state", subcommand.Output, StringComparison.Ordinal);
@@ -70,7 +70,7 @@ public sealed class CommandLineTests
     [Fact]
     public async Task Version_json_has_name_and_version()
     {
-        var run = await MbrRun.WithDaemons(new FakeConnector(), "version", "--json");
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "version", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("mbr", run.Json.GetProperty("name").GetString());

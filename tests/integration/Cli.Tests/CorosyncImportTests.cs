@@ -34,14 +34,14 @@ public sealed class CorosyncImportTests : IDisposable
 
         """;
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public static TheoryData<string> Samples => [.. Directory.GetFiles(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync"), "*.conf").Select(static file => Path.GetFileName(file))];
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithSetup(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System }, arguments);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System }, arguments);
 
     private async Task<MbrRun> Import(string text, params string[] extraArguments)
     {

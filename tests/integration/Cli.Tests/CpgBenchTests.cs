@@ -45,7 +45,7 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup();
 
-        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--group", "orders", "--seconds", "200ms", "--warmup", "20ms", "--outstanding", "8", "--json");
+        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--group", "orders", "--seconds", "200ms", "--warmup", "20ms", "--outstanding", "8", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -64,7 +64,7 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup { Clock = new(TimeSpan.FromMilliseconds(210)) };
 
-        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--rate", "5", "--outstanding", "1", "--seconds", "500ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--rate", "5", "--outstanding", "1", "--seconds", "500ms", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         Assert.InRange((long)group.OrderedCount, 1, 1 + (group.Clock.GetTimestamp() / 200_000_000));
@@ -75,12 +75,12 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup();
 
-        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--stalled", "3", "--seconds", "200ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--stalled", "3", "--seconds", "200ms", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(3, run.Json.GetProperty("stalled").GetInt32());
-        Assert.Equal(3, group.StalledJoins);
-        Assert.Equal(0, group.StalledReads);
+        Assert.Equal(3, group.StalledMemberJoinCount);
+        Assert.Equal(0, group.StalledMemberCreditCount);
         Assert.True(run.Json.GetProperty("delivered_per_s").GetDouble() > 0);
     }
 
@@ -89,7 +89,7 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup();
 
-        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--members", "2", "--seconds", "100ms", "--timeout", "2s");
+        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--members", "2", "--seconds", "100ms", "--timeout", "2s");
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("waiting for the group's members", run.Error, StringComparison.Ordinal);
@@ -99,7 +99,7 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Missing_message_fails_the_benchmark()
     {
-        var run = await MbrRun.WithSetup(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 0 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--json");
+        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 0 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -108,7 +108,7 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Duplicate_message_fails_the_benchmark()
     {
-        var run = await MbrRun.WithSetup(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 2 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 2 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -117,7 +117,7 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Disconnected_member_reports_the_reason()
     {
-        var run = await MbrRun.WithSetup(new LoopbackGroup { DisconnectAt = 5 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s");
+        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { DisconnectAtSequence = 5 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("the client did not read", run.Error, StringComparison.Ordinal);
@@ -126,7 +126,7 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Rejected_join_reports_the_group_and_the_reason()
     {
-        var run = await MbrRun.WithSetup(new LoopbackGroup { JoinRejection = "nobody may" }.CreateSetup(), "bench", "cpg", "--group", "secret", "--seconds", "200ms");
+        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { JoinRejectionReason = "nobody may" }.CreateSetup(), "bench", "cpg", "--group", "secret", "--seconds", "200ms");
 
         Assert.Contains("cannot join the group secret: nobody may", run.Error, StringComparison.Ordinal);
         Assert.NotEqual(0, run.ExitCode);
@@ -140,7 +140,7 @@ public sealed class CpgBenchTests
     [InlineData("--level maybe", "MB1001")]
     public async Task Values_outside_their_limits_are_usage_errors(string options, string code)
     {
-        var run = await MbrRun.WithDaemons(new FakeConnector(), ["bench", "cpg", .. options.Split(' ')]);
+        var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), ["bench", "cpg", .. options.Split(' ')]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
@@ -158,10 +158,10 @@ public sealed class CpgBenchTests
         public Func<ulong, int> DeliveryCount { get; init; } = static _ => 1;
 
         /// <summary>The sequence number at which the member is disconnected instead of receiving the message, or 0 for never.</summary>
-        public ulong DisconnectAt { get; init; }
+        public ulong DisconnectAtSequence { get; init; }
 
         /// <summary>The reason with which every join is rejected, or null to accept joins.</summary>
-        public string? JoinRejection { get; init; }
+        public string? JoinRejectionReason { get; init; }
 
         public ulong OrderedCount => Volatile.Read(ref _ordered);
 
@@ -171,14 +171,14 @@ public sealed class CpgBenchTests
         public string ClientName { get; private set; } = "";
 
         /// <summary>The number of joins by the benchmark's deliberately stalled members.</summary>
-        public int StalledJoins { get; private set; }
+        public int StalledMemberJoinCount { get; private set; }
 
         /// <summary>The number of flow control credits that stalled members sent during the run. A credit means that the member has read.</summary>
-        public int StalledReads { get; private set; }
+        public int StalledMemberCreditCount { get; private set; }
 
-        public MbrSetup CreateSetup() => new(FakeConnector.To(new FakeDaemon
+        public MbrSetup CreateSetup() => new(FakeConnector.ForDaemon(new FakeDaemon
         {
-            Status = Clusters.Healthy(),
+            Status = SampleClusterStatuses.Healthy(),
             OnGroupRequest = (clientName, request) => new GroupResponse { Events = { HandleRequest(clientName, request) } },
         }))
         { Time = Clock };
@@ -193,15 +193,15 @@ public sealed class CpgBenchTests
                     if (!isStalled) ClientName = clientName;
                     yield return new GroupEvent { Opened = new SessionOpened { Self = self } };
                     break;
-                case GroupRequest.RequestOneofCase.Join when JoinRejection is { } reason:
+                case GroupRequest.RequestOneofCase.Join when JoinRejectionReason is { } reason:
                     yield return new GroupEvent { Refused = new GroupRefused { Handle = request.Join.Handle, Message = reason } };
                     break;
                 case GroupRequest.RequestOneofCase.Join:
-                    if (isStalled) StalledJoins++;
+                    if (isStalled) StalledMemberJoinCount++;
                     yield return new GroupEvent { Membership = new GroupMembership { Handle = request.Join.Handle, Members = { self }, Joined = { self }, View = new View { Number = 4 } } };
                     break;
                 case GroupRequest.RequestOneofCase.Credit when isStalled && !_hasLeft:
-                    StalledReads++;
+                    StalledMemberCreditCount++;
                     break;
                 case GroupRequest.RequestOneofCase.Leave:
                     _hasLeft = true;
@@ -215,7 +215,7 @@ public sealed class CpgBenchTests
                         var number = ++_ordered;
                         Clock.RecordMessage();
                         receipts.Receipts.Add(new Receipt { Counter = number, Seq = number });
-                        if (number == DisconnectAt) yield return new GroupEvent { Cut = new Cut { Reason = "the client did not read" } };
+                        if (number == DisconnectAtSequence) yield return new GroupEvent { Cut = new Cut { Reason = "the client did not read" } };
                         else for (var copy = 0; copy < DeliveryCount(number); copy++) yield return new GroupEvent { Position = number, Message = new GroupMessage { Handle = 1, Sender = self, Seq = number, Payload = payload } };
                     }
                     yield return new GroupEvent { Receipts = receipts };

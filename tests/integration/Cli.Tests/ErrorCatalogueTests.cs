@@ -10,7 +10,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the error codes that need an unusual setup: another user's socket, a full disk, a signal, an invalid daemon response or a bug in mbr.</summary>
 public sealed class ErrorCatalogueTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     private string Path => _scratch["api.sock"];
 
@@ -22,7 +22,7 @@ public sealed class ErrorCatalogueTests : IDisposable
         using var datagrams = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         datagrams.Bind(new UnixDomainSocketEndPoint(Path));
 
-        var run = await MbrRun.WithDaemons(new DaemonConnector(static _ => null), "status", "--socket", Path);
+        var run = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static _ => null), "status", "--socket", Path);
 
         AssertFailed(run, 3, "MB1207", $"cannot reach the daemon at {Path}: ");
     }
@@ -30,8 +30,8 @@ public sealed class ErrorCatalogueTests : IDisposable
     [Fact]
     public async Task Refused_or_reset_tcp_connection_fails_with_MB1207()
     {
-        await MbrRun.WithDaemons(new FakeConnector(), "ca", "init", "--dir", _scratch["pki"]);
-        await MbrRun.WithDaemons(new FakeConnector(), "ca", "issue", "me", "--dir", _scratch["pki"]);
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "ca", "init", "--dir", _scratch["pki"]);
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "ca", "issue", "me", "--dir", _scratch["pki"]);
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var port = ((IPEndPoint)listener.LocalEndpoint).Port;
@@ -52,8 +52,8 @@ public sealed class ErrorCatalogueTests : IDisposable
         using var listener = ListenAs(65534);
         var serving = SendHttp2SettingsAsync(listener);
 
-        var untrusted = await MbrRun.WithDaemons(new DaemonConnector(static _ => null), "status", "--socket", Path);
-        var trusted = await MbrRun.WithDaemons(new DaemonConnector(static name => name == "MBR_DAEMON_UID" ? "65534" : null), "status", "--socket", Path, "--timeout", "1s");
+        var untrusted = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static _ => null), "status", "--socket", Path);
+        var trusted = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static name => name == "MBR_DAEMON_UID" ? "65534" : null), "status", "--socket", Path, "--timeout", "1s");
         listener.Dispose();
         await serving;
 
@@ -65,10 +65,10 @@ public sealed class ErrorCatalogueTests : IDisposable
     [Fact]
     public async Task Response_with_an_unknown_cluster_state_fails_with_MB1307()
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.State = (ClusterState)99;
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon { Status = status }), "status");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon { Status = status }), "status");
 
         AssertFailed(run, 65, "MB1307", "99 is unknown");
     }
@@ -79,7 +79,7 @@ public sealed class ErrorCatalogueTests : IDisposable
         using var signal = new CancellationTokenSource();
         await signal.CancelAsync();
 
-        var run = await MbrRun.WithSetup(new MbrSetup(new UnresponsiveConnector()) { Cancellation = signal.Token }, "status");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new UnresponsiveConnector()) { Cancellation = signal.Token }, "status");
 
         AssertFailed(run, 1, "MB1504", "interrupted before completion");
     }
@@ -88,7 +88,7 @@ public sealed class ErrorCatalogueTests : IDisposable
     public async Task Unwritable_output_fails_with_MB1605()
     {
         using var error = new MemoryStream();
-        var host = new CliHost(Stream.Null, new FullDiskStream(), error) { Connector = FakeConnector.To(new FakeDaemon { Status = Clusters.Healthy() }), Time = new StoppedClock() };
+        var host = new CliHost(Stream.Null, new FullDiskStream(), error) { Connector = FakeConnector.ForDaemon(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }), Time = new StoppedClock() };
 
         var exit = await Mbr.RunAsync(["status"], host, CancellationToken.None);
 
@@ -98,8 +98,8 @@ public sealed class ErrorCatalogueTests : IDisposable
     [Fact]
     public async Task Internal_error_fails_with_MB1999_and_shows_the_stack_trace_only_with_MBR_DEBUG()
     {
-        var run = await MbrRun.WithDaemons(new ThrowingConnector(), "status");
-        var debugged = await MbrRun.WithSetup(new MbrSetup(new ThrowingConnector()) { Environment = { ["MBR_DEBUG"] = "1" } }, "status");
+        var run = await MbrRun.RunWithDaemonsAsync(new ThrowingConnector(), "status");
+        var debugged = await MbrRun.RunWithSetupAsync(new MbrSetup(new ThrowingConnector()) { Environment = { ["MBR_DEBUG"] = "1" } }, "status");
 
         AssertFailed(run, 1, "MB1999", "unexpected FormatException: of the test");
         Assert.DoesNotContain(nameof(ThrowingConnector), run.Error, StringComparison.Ordinal);
@@ -115,7 +115,7 @@ public sealed class ErrorCatalogueTests : IDisposable
         Assert.Empty(run.Output);
     }
 
-    private Task<MbrRun> RunRemoteStatus(int port) => MbrRun.WithDaemons(
+    private Task<MbrRun> RunRemoteStatus(int port) => MbrRun.RunWithDaemonsAsync(
         new DaemonConnector(static _ => null), "status", "--socket", $"https://127.0.0.1:{port}",
         "--tls-ca", _scratch["pki/ca.pem"], "--tls-cert", _scratch["pki/me.pem"], "--tls-key", _scratch["pki/me.key"]);
 

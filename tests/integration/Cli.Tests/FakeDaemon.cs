@@ -14,27 +14,27 @@ internal sealed class FakeDaemon
     /// <summary>The response to GetStatus. If null, the call never completes.</summary>
     public GetStatusResponse? Status { get; set; }
 
-    /// <summary>The views that WatchViews streams. The stream then stays open unless <see cref="StreamsEnd"/> is set.</summary>
-    public List<View> Views { get; } = [];
+    /// <summary>The views that WatchViews streams. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.</summary>
+    public List<View> ViewsToStream { get; } = [];
 
-    /// <summary>The responses that Subscribe streams, with consecutive positions. The stream then stays open unless <see cref="StreamsEnd"/> is set.</summary>
-    public List<SubscribeResponse> Stream { get; } = [];
+    /// <summary>The responses that Subscribe streams, with consecutive positions. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.</summary>
+    public List<SubscribeResponse> SubscribeResponses { get; } = [];
 
-    /// <summary>Produces further Subscribe responses after those in <see cref="Stream"/>.</summary>
-    public Func<CancellationToken, IAsyncEnumerable<SubscribeResponse>>? LiveStream { get; set; }
+    /// <summary>Produces further Subscribe responses after those in <see cref="SubscribeResponses"/>.</summary>
+    public Func<CancellationToken, IAsyncEnumerable<SubscribeResponse>>? LiveSubscribeResponses { get; set; }
 
     /// <summary>Whether streams end after their last item, as they do when a daemon shuts down.</summary>
-    public bool StreamsEnd { get; set; }
+    public bool EndsStreamsAfterLastItem { get; set; }
 
     /// <summary>The error with which every call fails, or null.</summary>
-    public RpcException? Failure { get; set; }
+    public RpcException? ErrorForAllCalls { get; set; }
 
     /// <summary>Creates the delivery receipt for a message. The default orders the message on ring 1.2a.9f3c51d0. If null, no receipts are sent.</summary>
-    public Func<ulong, byte[], DeliveryLevel, Receipt>? Receipt { get; set; } = static (counter, _, _) =>
+    public Func<ulong, byte[], DeliveryLevel, Receipt>? ReceiptFactory { get; set; } = static (counter, _, _) =>
         new Receipt { Counter = counter, RingId = "1.2a.9f3c51d0", Seq = counter + 1, Index = 0, TNs = (long)counter * 1000 };
 
     /// <summary>Payloads received by Multicast, in order.</summary>
-    public ConcurrentQueue<(byte[] Payload, DeliveryLevel Level)> Received { get; } = [];
+    public ConcurrentQueue<(byte[] Payload, DeliveryLevel Level)> ReceivedMulticasts { get; } = [];
 
     /// <summary>The quorum states that WatchQuorum streams. GetQuorum returns the last one, and never completes if the list is empty.</summary>
     public List<Quorum> QuorumStates { get; } = [];
@@ -42,14 +42,14 @@ internal sealed class FakeDaemon
     /// <summary>All process groups of the cluster, sorted by name.</summary>
     public List<Group> GroupList { get; } = [];
 
-    /// <summary>The responses that WatchGroup streams. The stream then stays open unless <see cref="StreamsEnd"/> is set.</summary>
+    /// <summary>The responses that WatchGroup streams. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.</summary>
     public List<WatchGroupResponse> GroupEvents { get; } = [];
 
-    /// <summary>The error with which WatchGroup fails after <see cref="GroupEvents"/>. If null, <see cref="StreamsEnd"/> applies.</summary>
+    /// <summary>The error with which WatchGroup fails after <see cref="GroupEvents"/>. If null, <see cref="EndsStreamsAfterLastItem"/> applies.</summary>
     public RpcException? GroupWatchError { get; set; }
 
     /// <summary>The recorded requests in order: those that change or watch something, and all group session requests except flow control credits.</summary>
-    public ConcurrentQueue<object> Requests { get; } = [];
+    public ConcurrentQueue<object> RecordedRequests { get; } = [];
 
     /// <summary>Handles one group session request, given the client's name. Returns null to send no response.</summary>
     public Func<string, GroupRequest, GroupResponse?> OnGroupRequest { get; set; } = static (_, _) => null;
@@ -64,7 +64,7 @@ internal sealed class FakeDaemon
     public Action<object, ResourceTable> OnResourceChange { get; set; } = static (_, _) => { };
 
     /// <summary>The response to ExplainResource, which explains the placement of a resource.</summary>
-    public ExplainResourceResponse Explanation { get; set; } = new();
+    public ExplainResourceResponse ExplainResourceResult { get; set; } = new();
 
     /// <summary>The current power and fencing state of the nodes, or null to simulate an older daemon without fencing support.</summary>
     public MachineTable? Machines { get; set; }
@@ -85,22 +85,22 @@ internal sealed class FakeDaemon
     public Action OnLeave { get; set; } = static () => { };
 
     /// <summary>The response to Reload. If null, the call never completes.</summary>
-    public ReloadResponse? Reload { get; set; } = new();
+    public ReloadResponse? ReloadResult { get; set; } = new();
 
     /// <summary>The successive responses to GetConfiguration. The last one is repeated. An empty queue simulates an older daemon without this call.</summary>
-    public Queue<GetConfigurationResponse> Configurations { get; } = [];
+    public Queue<GetConfigurationResponse> ConfigurationResponses { get; } = [];
 
     /// <summary>Handles WhoAmI, which returns the caller's identity and role.</summary>
-    public Func<WhoAmIRequest, WhoAmIResponse> WhoAmI { get; set; } = static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin" };
+    public Func<WhoAmIRequest, WhoAmIResponse> OnWhoAmI { get; set; } = static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin" };
 
     /// <summary>Handles GetHistory. If null, the fake simulates an older daemon without an event history.</summary>
-    public Func<GetHistoryRequest, GetHistoryResponse>? History { get; init; }
+    public Func<GetHistoryRequest, GetHistoryResponse>? OnGetHistory { get; init; }
 
     /// <summary>Handles what-if simulation requests. If null, the fake simulates an older daemon without them.</summary>
-    public Func<SimulateRequest, SimulateResponse>? WhatIf { get; init; }
+    public Func<SimulateRequest, SimulateResponse>? OnSimulate { get; init; }
 
     /// <summary>Creates the gRPC error with which a daemon rejects a call.</summary>
-    public static RpcException Error(StatusCode code, string detail) => new(new global::Grpc.Core.Status(code, detail));
+    public static RpcException CreateRpcError(StatusCode code, string detail) => new(new global::Grpc.Core.Status(code, detail));
 
     /// <summary>A call invoker that reaches this fake in memory, without a socket.</summary>
     public InMemoryCallInvoker CallInvoker => new(static () => CancellationToken.None, binder =>
@@ -112,8 +112,8 @@ internal sealed class FakeDaemon
         ProblemService.BindService(binder, new FakeProblemService(this));
         if (Resources is not null) ResourceService.BindService(binder, new FakeResourceService(this));
         if (Machines is not null) FencingService.BindService(binder, new FakeFencingService(this));
-        if (History is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
-        if (WhatIf is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
+        if (OnGetHistory is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
+        if (OnSimulate is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
     });
 
     /// <summary>Starts a real gRPC server for the ring, quorum and group services of this fake.</summary>
@@ -126,15 +126,15 @@ internal sealed class FakeDaemon
 
     private async Task WriteItemsAsync<T>(IEnumerable<T> items, IServerStreamWriter<T> stream, ServerCallContext context)
     {
-        if (Failure is { } failure) throw failure;
+        if (ErrorForAllCalls is { } failure) throw failure;
         foreach (var item in items) await stream.WriteAsync(item, context.CancellationToken);
     }
 
-    private Task KeepOpenAsync(ServerCallContext context) => StreamsEnd ? Task.CompletedTask : Task.Delay(Timeout.Infinite, context.CancellationToken);
+    private Task KeepOpenAsync(ServerCallContext context) => EndsStreamsAfterLastItem ? Task.CompletedTask : Task.Delay(Timeout.Infinite, context.CancellationToken);
 
     private async Task<T> RespondAsync<T>(Func<T?> answer, ServerCallContext context) where T : class
     {
-        if (Failure is { } failure) throw failure;
+        if (ErrorForAllCalls is { } failure) throw failure;
         if (answer() is { } result) return result;
         await Task.Delay(Timeout.Infinite, context.CancellationToken);
         throw new InvalidOperationException("the delay only ends by cancellation");
@@ -143,7 +143,7 @@ internal sealed class FakeDaemon
     private Task<T> RecordAndRespondAsync<T>(object request, Func<T?> answer, ServerCallContext context) where T : class => RespondAsync(
         () =>
         {
-            Requests.Enqueue(request);
+            RecordedRequests.Enqueue(request);
             return answer();
         }, context);
 
@@ -153,16 +153,16 @@ internal sealed class FakeDaemon
 
         public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
         {
-            await daemon.WriteItemsAsync(daemon.Views.Select(static view => new WatchViewsResponse { View = view }), responseStream, context);
+            await daemon.WriteItemsAsync(daemon.ViewsToStream.Select(static view => new WatchViewsResponse { View = view }), responseStream, context);
             await daemon.KeepOpenAsync(context);
         }
 
         public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
         {
             var position = request.AfterPosition;
-            daemon.Requests.Enqueue(request);
-            await daemon.WriteItemsAsync(daemon.Stream.Select(AssignPositions), responseStream, context);
-            if (daemon.LiveStream is { } live)
+            daemon.RecordedRequests.Enqueue(request);
+            await daemon.WriteItemsAsync(daemon.SubscribeResponses.Select(AssignPositions), responseStream, context);
+            if (daemon.LiveSubscribeResponses is { } live)
                 await foreach (var item in live(context.CancellationToken)) await responseStream.WriteAsync(AssignPositions(item), context.CancellationToken);
             await daemon.KeepOpenAsync(context);
 
@@ -175,15 +175,15 @@ internal sealed class FakeDaemon
 
         public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
         {
-            if (daemon.Failure is { } failure) throw failure;
+            if (daemon.ErrorForAllCalls is { } failure) throw failure;
             ulong counter = 0;
             await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
             {
                 var response = new MulticastResponse();
                 foreach (var payload in request.Payloads.Select(static payload => payload.ToByteArray()))
                 {
-                    daemon.Received.Enqueue((payload, request.Level));
-                    if (daemon.Receipt is { } receipt) response.Receipts.Add(receipt(++counter, payload, request.Level));
+                    daemon.ReceivedMulticasts.Enqueue((payload, request.Level));
+                    if (daemon.ReceiptFactory is { } receipt) response.Receipts.Add(receipt(++counter, payload, request.Level));
                 }
                 await responseStream.WriteAsync(response, context.CancellationToken);
             }
@@ -220,17 +220,17 @@ internal sealed class FakeDaemon
                 return new LeaveResponse();
             }, context);
 
-        public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(request, () => daemon.Reload, context);
+        public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(request, () => daemon.ReloadResult, context);
 
         public override Task<GetConfigurationResponse> GetConfiguration(GetConfigurationRequest request, ServerCallContext context) => daemon.RespondAsync(
-            () => daemon.Configurations.Count switch
+            () => daemon.ConfigurationResponses.Count switch
             {
-                0 => throw Error(StatusCode.Unimplemented, "GetConfiguration"),
-                1 => daemon.Configurations.Peek(),
-                _ => daemon.Configurations.Dequeue(),
+                0 => throw CreateRpcError(StatusCode.Unimplemented, "GetConfiguration"),
+                1 => daemon.ConfigurationResponses.Peek(),
+                _ => daemon.ConfigurationResponses.Dequeue(),
             }, context);
 
-        public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.WhoAmI(request), context);
+        public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.OnWhoAmI(request), context);
     }
 
     private sealed class FakeProblemService(FakeDaemon daemon) : ProblemService.ProblemServiceBase
@@ -238,7 +238,7 @@ internal sealed class FakeDaemon
         public override Task<HideProblemResponse> HideProblem(HideProblemRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
             request, () =>
             {
-                var problem = daemon.Status!.Problems.FirstOrDefault(problem => problem.Id == request.Id) ?? throw Error(StatusCode.NotFound, $"there is no problem {request.Id} now");
+                var problem = daemon.Status!.Problems.FirstOrDefault(problem => problem.Id == request.Id) ?? throw CreateRpcError(StatusCode.NotFound, $"there is no problem {request.Id} now");
                 problem.HiddenMs = request.ForMs;
                 return new HideProblemResponse { Problem = problem };
             }, context);
@@ -269,7 +269,7 @@ internal sealed class FakeDaemon
             daemon.RecordAndRespondAsync(request, () => new ConfirmNodeDownResponse { Table = ApplyChange(request) }, context);
 
         public override Task<ExplainResourceResponse> ExplainResource(ExplainResourceRequest request, ServerCallContext context) =>
-            daemon.RespondAsync(() => daemon.Explanation, context);
+            daemon.RespondAsync(() => daemon.ExplainResourceResult, context);
 
         private ResourceTable ApplyChange(object request)
         {
@@ -282,7 +282,7 @@ internal sealed class FakeDaemon
 
     private sealed class FakeHistoryService(FakeDaemon daemon) : HistoryService.HistoryServiceBase
     {
-        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.History!(request), context);   // The service is bound only if History is set.
+        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.OnGetHistory!(request), context);   // The service is bound only if History is set.
 
         public override Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => new GetDecisionsResponse { File = Google.Protobuf.ByteString.CopyFromUtf8(request.WithoutText ? "{}\n" : "{\"node\":2}\n") }, context);
@@ -290,7 +290,7 @@ internal sealed class FakeDaemon
 
     private sealed class FakeWhatIfService(FakeDaemon daemon) : WhatIfService.WhatIfServiceBase
     {
-        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.WhatIf!(request), context);   // The service is bound only if WhatIf is set.
+        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.OnSimulate!(request), context);   // The service is bound only if WhatIf is set.
     }
 
     private sealed class FakeFencingService(FakeDaemon daemon) : FencingService.FencingServiceBase
@@ -332,12 +332,12 @@ internal sealed class FakeDaemon
 
         public override Task<GetGroupResponse> GetGroup(GetGroupRequest request, ServerCallContext context) => daemon.RespondAsync(
             () => daemon.GroupList.Find(each => each.Name == request.Group) is { } found
-                ? new GetGroupResponse { Group = found, View = Clusters.View(1, [1, 2]) }
-                : throw Error(StatusCode.NotFound, $"nobody is in group {request.Group}"), context);
+                ? new GetGroupResponse { Group = found, View = SampleClusterStatuses.CreateView(1, [1, 2]) }
+                : throw CreateRpcError(StatusCode.NotFound, $"nobody is in group {request.Group}"), context);
 
         public override async Task WatchGroup(WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
         {
-            daemon.Requests.Enqueue(request);
+            daemon.RecordedRequests.Enqueue(request);
             await daemon.WriteItemsAsync(daemon.GroupEvents, responseStream, context);
             if (daemon.GroupWatchError is { } end) throw end;
             await daemon.KeepOpenAsync(context);
@@ -345,12 +345,12 @@ internal sealed class FakeDaemon
 
         public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
         {
-            if (daemon.Failure is { } failure) throw failure;
+            if (daemon.ErrorForAllCalls is { } failure) throw failure;
             var clientName = "";
             await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
             {
                 clientName = request.Open?.Name ?? clientName;
-                if (request.Credit is null) daemon.Requests.Enqueue(request);
+                if (request.Credit is null) daemon.RecordedRequests.Enqueue(request);
                 if (daemon.OnGroupRequest(clientName, request) is { } answer) await responseStream.WriteAsync(answer, context.CancellationToken);
             }
         }
@@ -363,7 +363,7 @@ internal sealed class FakeConnector : IDaemonConnector
     private readonly Dictionary<string, FakeDaemon> _daemons = [];
 
     /// <summary>Creates a connector with one daemon at the default socket path.</summary>
-    public static FakeConnector To(FakeDaemon daemon) => new FakeConnector().Add(CommonOptions.DefaultSocket, daemon);
+    public static FakeConnector ForDaemon(FakeDaemon daemon) => new FakeConnector().Add(CommonOptions.DefaultSocket, daemon);
 
     /// <summary>Registers a daemon at a socket path.</summary>
     public FakeConnector Add(string socket, FakeDaemon daemon)

@@ -13,7 +13,7 @@ public sealed class FenceTests
     {
         var daemon = new FakeDaemon
         {
-            Status = Clusters.Healthy(),
+            Status = SampleClusterStatuses.Healthy(),
             Resources = new ResourceTable { Quorate = true, Resources = { new ResourceStatus { Name = "db", State = ResourceState.Running, Owner = 2 } }, Nodes = { new ResourceNode { Node = 2, Name = "n2" } } },
             Machines = new MachineTable
             {
@@ -63,7 +63,7 @@ public sealed class FenceTests
         }
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
     [Fact]
     public async Task List_shows_each_nodes_fence_devices_and_which_nodes_can_reach_them()
@@ -106,20 +106,20 @@ public sealed class FenceTests
         Assert.Equal(("n2 is on according to its fence devices (took 0.4s): fence_apc 10.0.9.1 says on\n", 0), (on.Output, on.ExitCode));
         Assert.Equal(1, unresponsive.ExitCode);
         Assert.StartsWith("MB1322 the fence devices of n3 did not report its power state: no route to 10.0.9.13\n", unresponsive.Error, StringComparison.Ordinal);
-        Assert.Equal([new TestMachineRequest { Node = 2 }, new TestMachineRequest { Node = 3 }], daemon.Requests);
+        Assert.Equal([new TestMachineRequest { Node = 2 }, new TestMachineRequest { Node = 3 }], daemon.RecordedRequests);
     }
 
     [Fact]
     public async Task Fence_off_lists_affected_resources_asks_for_confirmation_and_waits_for_power_off()
     {
         var daemon = CreateDaemonWithWorkingDevices();
-        var setup = new MbrSetup(FakeConnector.To(daemon)) { Terminal = Terminal.Plain with { IsLive = true } };
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { Terminal = Terminal.Plain with { SupportsRedraw = true } };
 
-        var run = await MbrRun.WithSetup(setup with { TerminalInput = "n2\n" }, "fence", "off", "n2");
+        var run = await MbrRun.RunWithSetupAsync(setup with { TerminalInput = "n2\n" }, "fence", "off", "n2");
 
         Assert.Equal("db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\nType n2 to power it off: ", run.Error);
         Assert.Equal("n2: what runs there moves away first\nn2 is switching off\nn2 is off\n", run.Output);
-        Assert.Equal((0, new SwitchMachineRequest { Node = 2 }), (run.ExitCode, Assert.Single(daemon.Requests)));
+        Assert.Equal((0, new SwitchMachineRequest { Node = 2 }), (run.ExitCode, Assert.Single(daemon.RecordedRequests)));
     }
 
     [Fact]
@@ -128,7 +128,7 @@ public sealed class FenceTests
         var daemon = CreateDaemon();
         daemon.QuorumStates[0].Votes = 2;
 
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { TerminalInput = "" }, "fence", "off", "n2");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = "" }, "fence", "off", "n2");
 
         Assert.Contains("Without n2, this partition has 1 of the 2 votes it needs. It will lose quorum and all resources will stop.\n", run.Error, StringComparison.Ordinal);
     }
@@ -141,13 +141,13 @@ public sealed class FenceTests
     public async Task Fence_off_sends_no_request_unless_the_node_name_is_confirmed(string? typed, string? yes, string error)
     {
         var daemon = CreateDaemon();
-        var setup = new MbrSetup(FakeConnector.To(daemon)) { TerminalInput = typed, Input = typed is null ? Encoding.UTF8.GetBytes("n2\n") : null };
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = typed, RedirectedInput = typed is null ? Encoding.UTF8.GetBytes("n2\n") : null };
 
-        var run = await MbrRun.WithSetup(setup, ["fence", "off", "n2", .. yes is null ? Array.Empty<string>() : ["--yes", yes]]);
+        var run = await MbrRun.RunWithSetupAsync(setup, ["fence", "off", "n2", .. yes is null ? Array.Empty<string>() : ["--yes", yes]]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains(error, run.Error, StringComparison.Ordinal);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class FenceTests
         var run = await Run(daemon, "fence", "on", "n2", "--json");
 
         Assert.Equal(("starting", 0), (run.Json.GetProperty("state").GetString(), run.ExitCode));
-        Assert.Equal(new SwitchMachineRequest { Node = 2, On = true }, Assert.Single(daemon.Requests));
+        Assert.Equal(new SwitchMachineRequest { Node = 2, On = true }, Assert.Single(daemon.RecordedRequests));
     }
 
     [Fact]
@@ -212,7 +212,7 @@ public sealed class FenceTests
     [Fact]
     public async Task Daemon_without_fencing_support_fails_with_MB1323()
     {
-        var run = await Run(new FakeDaemon { Status = Clusters.Healthy() }, "fence", "list");
+        var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "fence", "list");
 
         Assert.Equal(1, run.ExitCode);
         Assert.StartsWith("MB1323 the daemon on n", run.Error, StringComparison.Ordinal);
@@ -222,7 +222,7 @@ public sealed class FenceTests
     public async Task Rejected_power_request_prints_the_daemons_reason()
     {
         var daemon = CreateDaemon();
-        daemon.OnPowerRequest = static (_, _) => throw FakeDaemon.Error(StatusCode.FailedPrecondition, "no power device of n2 is configured");
+        daemon.OnPowerRequest = static (_, _) => throw FakeDaemon.CreateRpcError(StatusCode.FailedPrecondition, "no power device of n2 is configured");
 
         var run = await Run(daemon, "fence", "on", "n2");
 

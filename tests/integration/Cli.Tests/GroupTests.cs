@@ -16,20 +16,20 @@ public sealed class GroupTests
 
     private static FakeDaemon CreateDaemon(params Group[] groups)
     {
-        var daemon = new FakeDaemon { Status = Clusters.Healthy(), StreamsEnd = true };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), EndsStreamsAfterLastItem = true };
         daemon.GroupList.AddRange(groups);
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
-    private static GroupEvent Membership(GroupReason reason, GroupMember[] members, GroupMember[]? joined = null, GroupMember[]? left = null) => new()
+    private static GroupEvent CreateMembershipEvent(GroupReason reason, GroupMember[] members, GroupMember[]? joined = null, GroupMember[]? left = null) => new()
     {
         TNs = 1,
-        Membership = new GroupMembership { Group = "chat", View = Clusters.View(1, [1, 2]), Reason = reason, Members = { members }, Joined = { joined ?? [] }, Left = { left ?? [] } },
+        Membership = new GroupMembership { Group = "chat", View = SampleClusterStatuses.CreateView(1, [1, 2]), Reason = reason, Members = { members }, Joined = { joined ?? [] }, Left = { left ?? [] } },
     };
 
-    private static GroupEvent Message(ulong seq, GroupMember sender, string payload = "", string ringId = "") => new()
+    private static GroupEvent CreateMessageEvent(ulong seq, GroupMember sender, string payload = "", string ringId = "") => new()
     {
         TNs = 2,
         Message = new GroupMessage
@@ -46,7 +46,7 @@ public sealed class GroupTests
         },
     };
 
-    private static WatchGroupResponse WithHashes(params GroupEvent[] events) => new()
+    private static WatchGroupResponse CreateResponseWithHashes(params GroupEvent[] events) => new()
     {
         Events = { events },
         Sha256 = { events.Where(static each => each.Message is not null).Select(static _ => ByteString.CopyFrom(Convert.FromHexString(HelloHashPrefix))) },
@@ -93,10 +93,10 @@ public sealed class GroupTests
     public async Task Watch_writes_the_documented_lines()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(WithHashes(Membership(GroupReason.Unspecified, [Member(1, 9)])));
-        daemon.GroupEvents.Add(WithHashes(
-            Membership(GroupReason.NodeUp, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), Message(7, Member(2, 11), ringId: "1.2a.9f3c51d0"), Message(8, Member(1, 9)),
-            Membership(GroupReason.ProcessDown, [Member(1, 9)], left: [Member(2, 11)])));
+        daemon.GroupEvents.Add(CreateResponseWithHashes(CreateMembershipEvent(GroupReason.Unspecified, [Member(1, 9)])));
+        daemon.GroupEvents.Add(CreateResponseWithHashes(
+            CreateMembershipEvent(GroupReason.NodeUp, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), CreateMessageEvent(7, Member(2, 11), ringId: "1.2a.9f3c51d0"), CreateMessageEvent(8, Member(1, 9)),
+            CreateMembershipEvent(GroupReason.ProcessDown, [Member(1, 9)], left: [Member(2, 11)])));
 
         var run = await Run(daemon, "group", "watch", "chat", "--json");
 
@@ -116,7 +116,7 @@ public sealed class GroupTests
     public async Task Watch_stops_after_count_messages_and_shows_node_names_in_text_output()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(WithHashes(Membership(GroupReason.Join, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), Message(7, Member(2, 11)), Message(8, Member(1, 9))));
+        daemon.GroupEvents.Add(CreateResponseWithHashes(CreateMembershipEvent(GroupReason.Join, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), CreateMessageEvent(7, Member(2, 11)), CreateMessageEvent(8, Member(1, 9))));
 
         var run = await Run(daemon, "group", "watch", "chat", "--count", "1");
 
@@ -128,7 +128,7 @@ public sealed class GroupTests
     public async Task Watch_hashes_the_payload_locally_if_the_daemon_sends_it()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { Message(7, Member(2, 11), "hello") } });
+        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { CreateMessageEvent(7, Member(2, 11), "hello") } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json", "--count", "1");
 
@@ -140,7 +140,7 @@ public sealed class GroupTests
     public async Task Watch_prints_payloads_with_the_payload_option()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { Message(7, Member(2, 11), "hello\e[2J") } });
+        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { CreateMessageEvent(7, Member(2, 11), "hello\e[2J") } });
 
         var text = await Run(daemon, "group", "watch", "chat", "--payload", "--count", "1");
         var json = await Run(daemon, "group", "watch", "chat", "--payload", "--json", "--count", "1");
@@ -171,7 +171,7 @@ public sealed class GroupTests
 
         var run = await Run(daemon, "group", "watch", "chat", "--json", "--after", "12", "--boot", "9f3c51d000000001");
 
-        Assert.Equal(new WatchGroupRequest { Group = "chat", AfterPosition = 12, Boot = "9f3c51d000000001" }, Assert.Single(daemon.Requests.OfType<WatchGroupRequest>()));
+        Assert.Equal(new WatchGroupRequest { Group = "chat", AfterPosition = 12, Boot = "9f3c51d000000001" }, Assert.Single(daemon.RecordedRequests.OfType<WatchGroupRequest>()));
         Assert.Equal("""{"event":"cut","resume":17,"boot":"9f3c51d000000001"}""" + "\n", run.Output);
         Assert.Contains("--after 17 --boot 9f3c51d000000001", run.Error, StringComparison.Ordinal);
     }
@@ -180,7 +180,7 @@ public sealed class GroupTests
     public async Task Watch_disconnected_without_a_cut_event_reports_its_last_position_for_resuming()
     {
         var daemon = CreateDaemon();
-        var lastEvent = Message(7, Member(2, 11), "hello");
+        var lastEvent = CreateMessageEvent(7, Member(2, 11), "hello");
         lastEvent.Position = 23;
         daemon.GroupEvents.Add(new WatchGroupResponse { Boot = "9f3c51d000000001", Events = { lastEvent } });
         daemon.GroupWatchError = RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", "the client did not read.").ToException();
@@ -196,7 +196,7 @@ public sealed class GroupTests
     public async Task Resuming_a_watch_fails_with_MB1303_against_an_older_daemon()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { Message(7, Member(2, 11), "hello") } });
+        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { CreateMessageEvent(7, Member(2, 11), "hello") } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json", "--after", "12");
 
@@ -218,7 +218,7 @@ public sealed class GroupTests
                 Events =
                 {
                     new GroupEvent { Membership = new GroupMembership { Handle = request.Join.Handle, Group = request.Join.Group, Members = { Member(2, 11) }, Joined = { Member(2, 11) } } },
-                    Message(3, Member(1, 9)), // a message from another member
+                    CreateMessageEvent(3, Member(1, 9)), // a message from another member
                 },
             },
             GroupRequest.RequestOneofCase.Send => new GroupResponse
@@ -235,11 +235,11 @@ public sealed class GroupTests
     {
         var daemon = CreateOrderingDaemon();
 
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { Input = "hello"u8.ToArray() }, "group", "send", "chat", "--level", "safe", "--json");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { RedirectedInput = "hello"u8.ToArray() }, "group", "send", "chat", "--level", "safe", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal($$"""{"event":"sent","counter":1,"ring_id":"1.2a.9f3c51d0","seq":7,"index":2,"size":5,"sha256":"{{HelloHashPrefix}}","t_ns":30}""" + "\n", run.Output);
-        var requests = daemon.Requests.Cast<GroupRequest>().ToList();
+        var requests = daemon.RecordedRequests.Cast<GroupRequest>().ToList();
         Assert.Equal(
             [GroupRequest.RequestOneofCase.Open, GroupRequest.RequestOneofCase.Join, GroupRequest.RequestOneofCase.Send, GroupRequest.RequestOneofCase.Leave],
             requests.Select(static request => request.RequestCase));
@@ -258,8 +258,8 @@ public sealed class GroupTests
 
         Assert.Equal(300, sent.JsonLines.Count);
         Assert.Equal(
-            ring.Received.Select(static each => Convert.ToHexString(each.Payload)),
-            group.Requests.Cast<GroupRequest>().Where(static request => request.Send is not null).SelectMany(static request => request.Send.Payloads).Select(static payload => Convert.ToHexString(payload.Span)));
+            ring.ReceivedMulticasts.Select(static each => Convert.ToHexString(each.Payload)),
+            group.RecordedRequests.Cast<GroupRequest>().Where(static request => request.Send is not null).SelectMany(static request => request.Send.Payloads).Select(static payload => Convert.ToHexString(payload.Span)));
     }
 
     [Fact]

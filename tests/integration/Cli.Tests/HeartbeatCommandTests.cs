@@ -12,7 +12,7 @@ public sealed class HeartbeatCommandTests
     /// <summary>Creates n1's daemon in a two-node cluster. The group of web-ip and web prefers n1, mail prefers n2, and batch has no preference. All resources run on <paramref name="owner"/>.</summary>
     private static FakeDaemon CreateDaemon(uint owner, uint movedTo = 0, bool failsBack = false)
     {
-        var status = Clusters.OneWay();
+        var status = SampleClusterStatuses.OneWayLinkFailure();
         status.Nodes.RemoveAt(2);
         status.Nodes[1].State = NodeState.Member;
         status.Nodes[1].Links.Add(new LinkStatus { Name = "B", State = LinkState.Up });
@@ -25,7 +25,7 @@ public sealed class HeartbeatCommandTests
                 Nodes = { new ResourceNode { Node = 1, Name = "n1", Present = true }, new ResourceNode { Node = 2, Name = "n2", Present = true } },
                 Quorate = true,
             },
-            Explanation = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 1, Possible = true }, new NodeChoice { Node = 2, Possible = true } } },
+            ExplainResourceResult = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 1, Possible = true }, new NodeChoice { Node = 2, Possible = true } } },
             OnResourceChange = (request, table) =>
             {
                 var move = (ActOnResourceRequest)request;
@@ -39,15 +39,15 @@ public sealed class HeartbeatCommandTests
     private static ResourceStatus Resource(string name, uint owner, uint movedTo, params uint[] prefer) =>
         new() { Name = name, State = ResourceState.Running, Owner = owner, Wanted = owner, MovedTo = movedTo, Prefer = { prefer }, With = name == "web" ? "web-ip" : "" };
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, string commandLine) => Run(FakeConnector.To(daemon), commandLine);
+    private static Task<MbrRun> Run(FakeDaemon daemon, string commandLine) => Run(FakeConnector.ForDaemon(daemon), commandLine);
 
     private static Task<MbrRun> Run(IDaemonConnector daemons, string commandLine)
     {
         var arguments = commandLine.Split(' ');
-        return MbrRun.WithSetup(new MbrSetup(daemons) { ProgramName = $"/usr/sbin/{arguments[0]}" }, arguments[1..]);
+        return MbrRun.RunWithSetupAsync(new MbrSetup(daemons) { ProgramName = $"/usr/sbin/{arguments[0]}" }, arguments[1..]);
     }
 
-    private static string FormatMoves(FakeDaemon daemon) => string.Join(' ', daemon.Requests.Cast<ActOnResourceRequest>().Select(static move => $"{move.Name}:{move.Node}"));
+    private static string FormatMoves(FakeDaemon daemon) => string.Join(' ', daemon.RecordedRequests.Cast<ActOnResourceRequest>().Select(static move => $"{move.Name}:{move.Node}"));
 
     [Theory]
     [InlineData("hb_standby", "all", "web-ip:2 mail:0 mail:2 batch:2")]
@@ -100,7 +100,7 @@ public sealed class HeartbeatCommandTests
         await Run(unmoved, "hb_takeover");
 
         Assert.Equal("web-ip:0", FormatMoves(moved));
-        Assert.Empty(unmoved.Requests);
+        Assert.Empty(unmoved.RecordedRequests);
     }
 
     [Fact]
@@ -108,20 +108,20 @@ public sealed class HeartbeatCommandTests
     {
         var daemon = CreateDaemon(owner: 1);
         daemon.Resources!.Resources[2].Held = true;
-        (daemon.Explanation.Nodes[1].Possible, daemon.Explanation.Nodes[1].Reason) = (false, "n2 is in standby");
+        (daemon.ExplainResourceResult.Nodes[1].Possible, daemon.ExplainResourceResult.Nodes[1].Reason) = (false, "n2 is in standby");
 
         var run = await Run(daemon, "hb_standby");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
         Assert.StartsWith("MB1316 could not move: web-ip (n2 is in standby); mail (an operator put it on hold; undo that with mbr resource release mail); batch (n2 is in standby)\n", run.Error, StringComparison.Ordinal);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
     [Fact]
     public async Task Group_without_a_preference_moves_to_the_node_with_the_fewest_groups()
     {
         var daemon = CreateDaemon(owner: 1);
-        daemon.Explanation.Nodes.Add(new NodeChoice { Node = 3, Possible = true });
+        daemon.ExplainResourceResult.Nodes.Add(new NodeChoice { Node = 3, Possible = true });
 
         await Run(daemon, "hb_standby");
 
@@ -232,7 +232,7 @@ public sealed class HeartbeatCommandTests
     {
         var minority = CreateDaemon(owner: 1);
         minority.Resources!.Quorate = false;
-        var older = new FakeDaemon { Status = Clusters.Healthy() };
+        var older = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
 
         Assert.Equal("transition\n", (await Run(minority, "cl_status rscstatus")).Output);
         Assert.Equal("none\n", (await Run(older, "cl_status rscstatus")).Output);
@@ -242,7 +242,7 @@ public sealed class HeartbeatCommandTests
     public async Task Cl_status_distinguishes_a_stopped_daemon_from_permission_denied()
     {
         var refusing = CreateDaemon(owner: 1);
-        refusing.Failure = FakeDaemon.Error(StatusCode.PermissionDenied, "uid 33 has no role");
+        refusing.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.PermissionDenied, "uid 33 has no role");
 
         var stopped = await Run(new FakeConnector(), "cl_status hbstatus");
         var refused = await Run(refusing, "cl_status hbstatus");
@@ -257,7 +257,7 @@ public sealed class HeartbeatCommandTests
     [Fact]
     public async Task Cl_status_without_arguments_prints_the_usage()
     {
-        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { ProgramName = "cl_status" });
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { ProgramName = "cl_status" });
 
         Assert.Equal(0, run.ExitCode);
         Assert.StartsWith("Usage: cl_status <sub-command>", run.Output, StringComparison.Ordinal);
@@ -266,7 +266,7 @@ public sealed class HeartbeatCommandTests
     [Fact]
     public async Task Mbr_acts_as_cl_status_when_started_through_a_symlink_of_that_name()
     {
-        using var scratch = new Scratch();
+        using var scratch = new ScratchDirectory();
         File.CreateSymbolicLink(scratch["cl_status"], Path.Combine(AppContext.BaseDirectory, "mbr"));
         var start = new ProcessStartInfo(scratch["cl_status"], ["nodestatus"]) { RedirectStandardError = true };
         start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));   // this runtime, wherever it is

@@ -7,7 +7,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the import of /etc/ha.d. Valid files yield a two-node configuration that the daemon accepts. Files that heartbeat rejects yield an error with the line and a fix.</summary>
 public sealed class HeartbeatImportTests : IDisposable
 {
-    private const string Tutorial = """
+    private const string TutorialHaCf = """
         logfacility local0
         keepalive 2
         deadtime 10
@@ -21,13 +21,13 @@ public sealed class HeartbeatImportTests : IDisposable
 
         """;
 
-    private static readonly string[] Addresses = ["--address", "clustnode1=10.0.0.1", "--address", "clustnode2=10.0.0.2"];
+    private static readonly string[] AddressArguments = ["--address", "clustnode1=10.0.0.1", "--address", "clustnode2=10.0.0.2"];
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
-    private void WriteHeartbeatFiles(string configuration = Tutorial, string? resources = "clustnode1 10.0.0.100 httpd\n", string? keys = "auth 1\n1 sha1 geheim\n", UnixFileMode mode = NewFile.SecretMode, string folder = "ha.d")
+    private void WriteHeartbeatFiles(string configuration = TutorialHaCf, string? resources = "clustnode1 10.0.0.100 httpd\n", string? keys = "auth 1\n1 sha1 geheim\n", UnixFileMode mode = NewFile.SecretMode, string folder = "ha.d")
     {
         Directory.CreateDirectory(_scratch[folder]);
         File.WriteAllText(_scratch[$"{folder}/ha.cf"], configuration);
@@ -37,10 +37,10 @@ public sealed class HeartbeatImportTests : IDisposable
         File.SetUnixFileMode(_scratch[$"{folder}/authkeys"], mode);
     }
 
-    private Task<MbrRun> Import(params string[] extra) => Import(LocalHost.Unknown, extra);
+    private Task<MbrRun> Import(params string[] extra) => Import(LocalHostFacts.Unknown, extra);
 
-    private Task<MbrRun> Import(LocalHost host, params string[] extra) => MbrRun.WithSetup(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Host = host },
+    private Task<MbrRun> Import(LocalHostFacts host, params string[] extra) => MbrRun.RunWithSetupAsync(
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System, Host = host },
         ["config", "import", _scratch["ha.d"], .. extra]);
 
     [Fact]
@@ -48,8 +48,8 @@ public sealed class HeartbeatImportTests : IDisposable
     {
         WriteHeartbeatFiles();
 
-        var run = await Import([.. Addresses, "--out", _scratch.Folder]);
-        var check = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System }, "config", "check", _scratch["membership.yaml"]);
+        var run = await Import([.. AddressArguments, "--out", _scratch.Folder]);
+        var check = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System }, "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.True(check.ExitCode == 0, check.Output + check.Error);
@@ -85,9 +85,9 @@ public sealed class HeartbeatImportTests : IDisposable
     public async Task Other_line_endings_and_utf16_are_accepted(string lineEnding, string encoding)
     {
         WriteHeartbeatFiles();
-        await File.WriteAllTextAsync(_scratch["ha.d/ha.cf"], Tutorial.Replace("\n", lineEnding, StringComparison.Ordinal), System.Text.Encoding.GetEncoding(encoding));
+        await File.WriteAllTextAsync(_scratch["ha.d/ha.cf"], TutorialHaCf.Replace("\n", lineEnding, StringComparison.Ordinal), System.Text.Encoding.GetEncoding(encoding));
 
-        Assert.Contains("timing: { token: 10000ms }", (await Import(Addresses)).Output, StringComparison.Ordinal);
+        Assert.Contains("timing: { token: 10000ms }", (await Import(AddressArguments)).Output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -117,7 +117,7 @@ public sealed class HeartbeatImportTests : IDisposable
     {
         WriteHeartbeatFiles("bcast eth0\nnode node1 node2\n", resources);
 
-        var run = await Import(new LocalHost("elsewhere", [], static file => file == "/lib/systemd/system/nginx.service"), "--nodes", "node1=10.0.0.1,node2=10.0.0.2");
+        var run = await Import(new LocalHostFacts("elsewhere", [], static file => file == "/lib/systemd/system/nginx.service"), "--nodes", "node1=10.0.0.1,node2=10.0.0.2");
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -182,7 +182,7 @@ public sealed class HeartbeatImportTests : IDisposable
     public async Task Fence_device_password_is_written_to_a_separate_secret_file()
     {
         WriteHeartbeatFiles("bcast eth0\nnode node1 node2\nstonith external/ipmi /etc/ha.d/ipmi\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
-        var host = new LocalHost("elsewhere", [], static _ => false) { ReadText = static file => file == "/etc/ha.d/ipmi" ? "# boards\nnode1 10.0.9.1 admin sehr geheim\nnode2 10.0.9.2 admin geheim lan\n" : null };
+        var host = new LocalHostFacts("elsewhere", [], static _ => false) { ReadText = static file => file == "/etc/ha.d/ipmi" ? "# boards\nnode1 10.0.9.1 admin sehr geheim\nnode2 10.0.9.2 admin geheim lan\n" : null };
 
         var run = await Import(host, "--nodes", "node1=10.0.0.1,node2=10.0.0.2", "--out", _scratch.Folder);
 
@@ -239,7 +239,7 @@ public sealed class HeartbeatImportTests : IDisposable
     {
         WriteHeartbeatFiles(mode: NewFile.SecretMode | extra);
 
-        Assert.Equal(exitCode, (await Import(Addresses)).ExitCode);
+        Assert.Equal(exitCode, (await Import(AddressArguments)).ExitCode);
     }
 
     [Theory]
@@ -251,7 +251,7 @@ public sealed class HeartbeatImportTests : IDisposable
         WriteHeartbeatFiles();
         File.Delete(_scratch[$"ha.d/{file}"]);
 
-        var run = await Import(Addresses);
+        var run = await Import(AddressArguments);
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.Contains(file, run.Error, StringComparison.Ordinal);
@@ -264,7 +264,7 @@ public sealed class HeartbeatImportTests : IDisposable
     public async Task Import_on_a_cluster_node_derives_all_addresses_from_ucast_lines(string media)
     {
         WriteHeartbeatFiles($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
-        var host = new LocalHost("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1")), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"))], static _ => false);
+        var host = new LocalHostFacts("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1")), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"))], static _ => false);
 
         var run = await Import(host);
 
@@ -273,7 +273,7 @@ public sealed class HeartbeatImportTests : IDisposable
         Assert.Contains("{ name: \"node2\", id: 2, links: [\"10.0.0.2:5405\", \"192.168.1.2:5405\"] }", run.Output, StringComparison.Ordinal);
     }
 
-    private static readonly LocalHost HostWithTwoInterfaces = new("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
+    private static readonly LocalHostFacts HostWithTwoInterfaces = new("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
 
     // The node names resolve to addresses in the network of eth0. The host holds the virtual IP 10.0.0.100 during the import.
     [Theory]

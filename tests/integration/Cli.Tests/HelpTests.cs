@@ -9,15 +9,15 @@ namespace Membership.Cli.Tests;
 /// <summary>Checks that the error catalogue, shell completion, manual pages and the documented command table match what mbr implements.</summary>
 public sealed partial class HelpTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
-    private static CommandDescriptor CommandTree => CommandDescriptor.From(Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
+    private static CommandDescriptor CommandTree => CommandDescriptor.From(Mbr.BuildCommandTree(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
 
     public static TheoryData<string> Commands => [.. CommandTree.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }).Select(static command => command.Path)];
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithDaemons(new FakeConnector(), arguments);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithDaemonsAsync(new FakeConnector(), arguments);
 
     [Fact]
     public void Error_catalogue_is_sorted_complete_and_has_no_unused_entries()
@@ -32,7 +32,7 @@ public sealed partial class HelpTests : IDisposable
         Assert.Equal(ErrorCatalogue.All.Select(static entry => entry.Code).Order(StringComparer.Ordinal), ErrorCatalogue.All.Select(static entry => entry.Code));
         Assert.All(entries.Keys, name => Assert.Matches($@"ErrorCatalogue\.{name}\b", uses));
         var codes = entries.Values.Select(static entry => entry.Code).ToHashSet();
-        Assert.Subset(codes, sources.Values.SelectMany(static text => Code().Matches(text)).Select(static match => match.Value).ToHashSet());
+        Assert.Subset(codes, sources.Values.SelectMany(static text => ErrorCodeRegex().Matches(text)).Select(static match => match.Value).ToHashSet());
     }
 
     [Theory]
@@ -74,7 +74,7 @@ public sealed partial class HelpTests : IDisposable
         var row = Assert.Single(DocumentationEntry.Parse("| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"), static row => row.Names[0] != "kind");
 
         Assert.Equal(("node-lost", "warning", "a | b", "mbr x"), (row.Names[0], row.Level, row.Meaning, row.Fix));
-        Assert.True(DocumentationEntry.Events.Count > 50);
+        Assert.True(DocumentationEntry.LogEvents.Count > 50);
     }
 
     [Theory]
@@ -213,7 +213,7 @@ public sealed partial class HelpTests : IDisposable
     public void Daemon_man_page_lists_exactly_the_daemons_options()
     {
         var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Daemon/Infrastructure/CommandLine.cs")).Split("\"\"\"")[1];
-        var options = HelpOption().Matches(help).Select(static match => match.Groups["name"].Value);
+        var options = HelpOptionRegex().Matches(help).Select(static match => match.Groups["name"].Value);
 
         Assert.Equal(options, DaemonManPage.Options.Select(static option => option.Name));
     }
@@ -232,8 +232,8 @@ public sealed partial class HelpTests : IDisposable
         (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, name)));
 
     [GeneratedRegex("MB[0-9]{4}")]
-    private static partial Regex Code();
+    private static partial Regex ErrorCodeRegex();
 
     [GeneratedRegex(@"(?m)^\s{10,}(?<name>--[a-z-]+)")]
-    private static partial Regex HelpOption();
+    private static partial Regex HelpOptionRegex();
 }

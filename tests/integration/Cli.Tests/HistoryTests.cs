@@ -73,11 +73,11 @@ public sealed class HistoryTests
         HistoryEvent[] all = [quorum, lost, other, WebMoved, movedBack, quorumLost];
         var daemon = new FakeDaemon
         {
-            Status = Clusters.Healthy(),
-            History = request => new GetHistoryResponse { Node = "n2", Events = { all.Where(each => each.UnixMs >= request.FromUnixMs && (request.ToUnixMs == 0 || each.UnixMs <= request.ToUnixMs) && (request.About.Length == 0 || each.About.Contains(request.About))) } },
+            Status = SampleClusterStatuses.Healthy(),
+            OnGetHistory = request => new GetHistoryResponse { Node = "n2", Events = { all.Where(each => each.UnixMs >= request.FromUnixMs && (request.ToUnixMs == 0 || each.UnixMs <= request.ToUnixMs) && (request.About.Length == 0 || each.About.Contains(request.About))) } },
         };
         var at = DateTimeOffset.FromUnixTimeMilliseconds(WebMoved.UnixMs + 60_000).ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), ["why", "web", "--at", at]);
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "web", "--at", at]);
 
         Assert.Equal(0, run.ExitCode);
         Assert.Contains("web runs on n2, before that on n1 (downtime 1.08s), since", run.Output, StringComparison.Ordinal);
@@ -85,23 +85,23 @@ public sealed class HistoryTests
         Assert.Contains("Next change at", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("mail", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("None of the queried nodes", run.Output, StringComparison.Ordinal);
-        Assert.Equal(4, (await MbrRun.WithDaemons(FakeConnector.To(daemon), ["why", "db", "--at", at])).ExitCode);
+        Assert.Equal(4, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "db", "--at", at])).ExitCode);
         var later = DateTimeOffset.FromUnixTimeMilliseconds(quorumLost.UnixMs + 1000).ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
-        Assert.Contains("None of the queried nodes knew the resource's state at that time: n2 has no quorum", (await MbrRun.WithDaemons(FakeConnector.To(daemon), ["why", "web", "--at", later])).Output, StringComparison.Ordinal);
+        Assert.Contains("None of the queried nodes knew the resource's state at that time: n2 has no quorum", (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "web", "--at", later])).Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Record_writes_an_owner_only_file_and_never_overwrites_one()
     {
-        using var scratch = new Scratch();
-        var daemon = new FakeDaemon { Status = Clusters.Healthy(), History = static _ => new GetHistoryResponse() };
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "record", scratch["all"]);
+        using var scratch = new ScratchDirectory();
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), OnGetHistory = static _ => new GetHistoryResponse() };
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["all"]);
 
         Assert.Contains("including the commands of your resources", run.Output, StringComparison.Ordinal);
         Assert.Equal("{\"node\":2}\n", await File.ReadAllTextAsync(scratch["all"]));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(scratch["all"]));
-        Assert.Equal(74, (await MbrRun.WithDaemons(FakeConnector.To(daemon), "record", scratch["all"], "--without-text")).ExitCode);
-        Assert.Equal(0, (await MbrRun.WithDaemons(FakeConnector.To(daemon), "record", scratch["less"], "--without-text")).ExitCode);
+        Assert.Equal(74, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["all"], "--without-text")).ExitCode);
+        Assert.Equal(0, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["less"], "--without-text")).ExitCode);
         Assert.Equal("{}\n", await File.ReadAllTextAsync(scratch["less"]));
     }
 
@@ -112,13 +112,13 @@ public sealed class HistoryTests
         GetHistoryRequest? sentRequest = null;
         var daemon = new FakeDaemon
         {
-            Status = Clusters.Healthy(),
-            History = request =>
+            Status = SampleClusterStatuses.Healthy(),
+            OnGetHistory = request =>
             {
                 sentRequest = request;
                 return new GetHistoryResponse { Node = "n2", Events = { events } };
             },
         };
-        return (await MbrRun.WithDaemons(FakeConnector.To(daemon), ["history", .. options]), sentRequest);
+        return (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["history", .. options]), sentRequest);
     }
 }

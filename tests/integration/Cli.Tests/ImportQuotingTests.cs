@@ -9,15 +9,15 @@ public sealed class ImportQuotingTests : IDisposable
     private const string HeartbeatConfig = "bcast eth0\nnode n1 n2\n";
     private const string Ucarp = "ucarp -i eth0 -s 10.0.0.1 -v 1 -a 10.0.0.100";
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
     private async Task<string> Import(string file, string text, bool returnStandardError = false)
     {
         await File.WriteAllTextAsync(_scratch[file], text);
-        var run = await MbrRun.WithSetup(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Host = LocalHost.Unknown },
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System, Host = LocalHostFacts.Unknown },
             "config", "import", _scratch[file], "--nodes", "n1=10.0.0.1,n2=10.0.0.2");
         Assert.True(run.ExitCode == 0, run.Error);
         return returnStandardError ? run.Error : run.Output;

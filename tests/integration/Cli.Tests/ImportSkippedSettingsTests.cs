@@ -5,7 +5,7 @@ public sealed class ImportSkippedSettingsTests : IDisposable
 {
     private const string Nodes = "n1=10.0.0.1,n2=10.0.0.2";
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -50,5 +50,5 @@ public sealed class ImportSkippedSettingsTests : IDisposable
     }
 
     private static Task<MbrRun> ImportAsync(string source) =>
-        MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, "config", "import", source, "--nodes", Nodes);
+        MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, "config", "import", source, "--nodes", Nodes);
 }

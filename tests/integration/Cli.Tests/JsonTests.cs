@@ -7,12 +7,12 @@ namespace Membership.Cli.Tests;
 public sealed class JsonTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) =>
-        MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon { Status = status, Views = { Clusters.View(1, [1, 2]) }, StreamsEnd = true }), arguments);
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon { Status = status, ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]) }, EndsStreamsAfterLastItem = true }), arguments);
 
     [Fact]
     public async Task Status_JSON_has_the_documented_fields()
     {
-        var run = await Run(Clusters.Degraded(), "status", "--json");
+        var run = await Run(SampleClusterStatuses.Degraded(), "status", "--json");
 
         var json = run.Json;
         Assert.Equal(0, run.ExitCode);
@@ -38,7 +38,7 @@ public sealed class JsonTests
     [Fact]
     public async Task Status_lists_every_configured_node_including_unreachable_ones()
     {
-        var status = Clusters.Degraded();
+        var status = SampleClusterStatuses.Degraded();
         status.Nodes[2].Absence = "left";
 
         var run = await Run(status, "--json");
@@ -61,7 +61,7 @@ public sealed class JsonTests
     [Fact]
     public async Task Status_without_a_view_reports_a_null_view_and_exits_2()
     {
-        var status = Clusters.NoQuorum();
+        var status = SampleClusterStatuses.NoQuorum();
         status.View = null;
 
         var run = await Run(status, "status", "--json");
@@ -78,7 +78,7 @@ public sealed class JsonTests
     [InlineData("view list", "views")]
     public async Task List_commands_print_one_object_with_a_named_array(string command, string array)
     {
-        var run = await Run(Clusters.OneWay(), [.. command.Split(' '), "--json"]);
+        var run = await Run(SampleClusterStatuses.OneWayLinkFailure(), [.. command.Split(' '), "--json"]);
 
         Assert.Equal(0, run.ExitCode);
         Assert.NotEqual(0, run.Json.GetProperty(array).GetArrayLength());
@@ -87,7 +87,7 @@ public sealed class JsonTests
     [Fact]
     public async Task Link_matrix_lists_node_pairs_with_one_way_connectivity()
     {
-        var run = await Run(Clusters.OneWay(), "link", "matrix", "--json");
+        var run = await Run(SampleClusterStatuses.OneWayLinkFailure(), "link", "matrix", "--json");
 
         var pairs = run.Json.GetProperty("one_way").EnumerateArray()
             .Select(static pair => (pair.GetProperty("deaf").GetInt32(), pair.GetProperty("unheard").GetInt32()));
@@ -97,7 +97,7 @@ public sealed class JsonTests
     [Fact]
     public async Task Watch_prints_one_view_per_line_and_fails_when_the_daemon_ends_the_stream()
     {
-        var run = await Run(Clusters.Healthy(), "watch", "--json");
+        var run = await Run(SampleClusterStatuses.Healthy(), "watch", "--json");
 
         Assert.Equal(1, run.ExitCode);
         var line = Assert.Single(run.JsonLines);
@@ -110,11 +110,11 @@ public sealed class JsonTests
     [Fact]
     public async Task View_list_reads_the_requested_number_of_views_and_stops_at_the_current_view()
     {
-        var daemon = new FakeDaemon { Status = Clusters.Healthy() };
-        daemon.Status.View = Clusters.View(4, [1, 2]);
-        daemon.Views.AddRange([Clusters.View(3, [1, 2], transitional: true, left: [3]), Clusters.View(4, [1, 2])]);
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
+        daemon.Status.View = SampleClusterStatuses.CreateView(4, [1, 2]);
+        daemon.ViewsToStream.AddRange([SampleClusterStatuses.CreateView(3, [1, 2], transitional: true, left: [3]), SampleClusterStatuses.CreateView(4, [1, 2])]);
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "view", "list", "--json", "--count", "2");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "view", "list", "--json", "--count", "2");
 
         var views = run.Json.GetProperty("views").EnumerateArray().ToList();
         Assert.Equal(["transitional", "regular"], views.Select(static view => view.GetProperty("kind").GetString()));
@@ -124,7 +124,7 @@ public sealed class JsonTests
     [Fact]
     public async Task Quotes_and_control_characters_in_a_node_name_are_escaped_in_JSON()
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.Nodes[0].Name = "\"},\e[2J\n";
 
         foreach (var command in (string[])["status", "node list", "link list", "link matrix"])
@@ -140,11 +140,11 @@ public sealed class JsonTests
     [Fact]
     public async Task Status_watch_writes_one_status_for_each_view()
     {
-        var daemon = new FakeDaemon { Status = Clusters.Healthy(), StreamsEnd = true };
-        daemon.Views.AddRange([Clusters.View(1, [1]), Clusters.View(2, [1, 2])]);
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), EndsStreamsAfterLastItem = true };
+        daemon.ViewsToStream.AddRange([SampleClusterStatuses.CreateView(1, [1]), SampleClusterStatuses.CreateView(2, [1, 2])]);
 
-        var json = await MbrRun.WithDaemons(FakeConnector.To(daemon), "status", "--watch", "--json");
-        var text = await MbrRun.WithDaemons(FakeConnector.To(daemon), "status", "--watch");
+        var json = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "status", "--watch", "--json");
+        var text = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "status", "--watch");
 
         Assert.Equal(2, json.JsonLines.Count);
         Assert.Equal(1, json.ExitCode);

@@ -3,11 +3,11 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the commands that write and check key and configuration files, including that they never overwrite a file.</summary>
 public sealed class KeyAndConfigFileTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithDaemons(new FakeConnector(), arguments);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithDaemonsAsync(new FakeConnector(), arguments);
 
     [Fact]
     public async Task A_key_file_has_one_active_key_and_mode_0600()
@@ -186,8 +186,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
         var program = await WriteFakeDaemonAsync("#!/bin/sh\necho \"checked $*\"\necho 'c.yaml:14:12: wrong' >&2\nexit 78\n");
         var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = program } };
 
-        var check = await MbrRun.WithSetup(setup, "config", "check", "c.yaml", "--json", "--node", "n1");
-        var show = await MbrRun.WithSetup(setup, "config", "show", "c.yaml", "--effective");
+        var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", "c.yaml", "--json", "--node", "n1");
+        var show = await MbrRun.RunWithSetupAsync(setup, "config", "show", "c.yaml", "--effective");
 
         Assert.Equal((78, "checked --check-config=c.yaml --node=n1 --json\n", "c.yaml:14:12: wrong\n"), (check.ExitCode, check.Output, check.Error));
         Assert.Equal((78, "checked --check-config=c.yaml --effective\n"), (show.ExitCode, show.Output));
@@ -198,7 +198,7 @@ public sealed class KeyAndConfigFileTests : IDisposable
     {
         await WriteFakeDaemonAsync("#!/bin/sh\necho found\n");
 
-        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { ProgramDirectory = _scratch.Folder }, "config", "check");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { ProgramDirectory = _scratch.Folder }, "config", "check");
 
         Assert.Equal((0, "found\n"), (run.ExitCode, run.Output));
     }
@@ -208,8 +208,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch["text"], "not a program");
 
-        var missing = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } }, "config", "check");
-        var broken = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["text"] } }, "config", "check");
+        var missing = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } }, "config", "check");
+        var broken = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["text"] } }, "config", "check");
 
         Assert.Equal((74, 74), (missing.ExitCode, broken.ExitCode));
         Assert.Contains("MB1701", missing.Error, StringComparison.Ordinal);

@@ -13,7 +13,7 @@ public sealed class LinkNetworkTests : IDisposable
         new("eth2", IPAddress.Parse("10.0.0.9"), 24), new("eth3", IPAddress.Parse("172.16.5.1"), 24), new("eth1", IPAddress.Parse("fd00:1::1"), 64),
     ];
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -30,14 +30,14 @@ public sealed class LinkNetworkTests : IDisposable
     {
         static (string, IReadOnlyList<IPEndPoint>) Node(string name, string address) => (name, [new IPEndPoint(IPAddress.Parse(address), 5405)]);
 
-        Assert.Equal(spansNetworks, LinkNetworks.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], LocalAddresses).Any());
+        Assert.Equal(spansNetworks, LinkSubnetChecker.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], LocalAddresses).Any());
     }
 
     [Fact]
     public async Task Config_init_warns_about_a_link_that_spans_two_networks()
     {
-        var run = await MbrRun.WithSetup(
-            new MbrSetup(new FakeConnector()) { Host = new LocalHost("n1", LocalAddresses, static _ => false) },
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Host = new LocalHostFacts("n1", LocalAddresses, static _ => false) },
             "config", "init", "--cluster", "web", "--nodes", "n1=10.0.0.1+192.168.1.1,n2=10.0.0.2+10.0.0.3", "--out", _scratch.Folder);
 
         Assert.Equal(0, run.ExitCode);

@@ -16,12 +16,12 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
         [.. Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement)];
 
     /// <summary>Runs an <c>mbr</c> command line against the given daemons with the default setup, and captures its output.</summary>
-    public static Task<MbrRun> WithDaemons(Run.IDaemonConnector daemons, params string[] arguments) => WithSetup(new MbrSetup(daemons), arguments);
+    public static Task<MbrRun> RunWithDaemonsAsync(Run.IDaemonConnector daemons, params string[] arguments) => RunWithSetupAsync(new MbrSetup(daemons), arguments);
 
     /// <summary>Runs an <c>mbr</c> command line with the given setup, and captures its output.</summary>
-    public static async Task<MbrRun> WithSetup(MbrSetup setup, params string[] arguments)
+    public static async Task<MbrRun> RunWithSetupAsync(MbrSetup setup, params string[] arguments)
     {
-        using var input = new MemoryStream(setup.Input ?? Encoding.UTF8.GetBytes(setup.TerminalInput ?? ""));
+        using var input = new MemoryStream(setup.RedirectedInput ?? Encoding.UTF8.GetBytes(setup.TerminalInput ?? ""));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(setup.Cancellation);
         using var output = new InterruptingStream(setup.InterruptAfterLines, stop);
         using var error = new MemoryStream();
@@ -29,14 +29,14 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
         {
             Connector = setup.Daemons,
             Terminal = setup.Terminal,
-            Environment = name => setup.Environment.GetValueOrDefault(name),
-            InputIsRedirected = setup.Input is not null,
+            GetEnvironmentVariable = name => setup.Environment.GetValueOrDefault(name),
+            InputIsRedirected = setup.RedirectedInput is not null,
             ErrorIsTerminal = setup.ErrorIsTerminal,
             Time = setup.Time,
             ProgramDirectory = setup.ProgramDirectory,
             InspectLocalHost = () => setup.Host,
         };
-        var exitCode = await HeartbeatPrograms.RunAsync(setup.ProgramName, arguments, host, stop.Token);
+        var exitCode = await HeartbeatCommandEmulator.RunAsync(setup.ProgramName, arguments, host, stop.Token);
         var run = new MbrRun(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
         Assert.DoesNotMatch(@"\{[a-z]+\}", run.Error);   // Catches unfilled placeholders in error catalogue messages.
         return run;
@@ -54,7 +54,7 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
     public Dictionary<string, string> Environment { get; init; } = [];
 
     /// <summary>The bytes of redirected standard input, or null if standard input is a terminal.</summary>
-    public byte[]? Input { get; init; }
+    public byte[]? RedirectedInput { get; init; }
 
     /// <summary>The text that the operator types when standard input is a terminal.</summary>
     public string? TerminalInput { get; init; }
@@ -65,7 +65,7 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
     public string ProgramDirectory { get; init; } = "/nonexistent";
 
     /// <summary>The local host's name, addresses and files, as <c>mbr config import</c> sees them.</summary>
-    public LocalHost Host { get; init; } = LocalHost.Unknown;
+    public LocalHostFacts Host { get; init; } = LocalHostFacts.Unknown;
 
     public TimeProvider Time { get; init; } = new StoppedClock();
 

@@ -13,20 +13,20 @@ public sealed class NodeChangeTests : IDisposable
 
         """;
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
-    private string File => _scratch["membership.yaml"];
+    private string ConfigPath => _scratch["membership.yaml"];
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> RunWithDaemon(string daemon, string line, string file) => MbrRun.WithSetup(
+    private static Task<MbrRun> RunWithDaemon(string daemon, string line, string file) => MbrRun.RunWithSetupAsync(
         new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System }, [.. line.Split(' '), "--config", file]);
 
-    private Task<MbrRun> Run(string line) => RunWithDaemon(SourceTree.Daemon, line, File);
+    private Task<MbrRun> Run(string line) => RunWithDaemon(SourceTree.DaemonLauncher, line, ConfigPath);
 
-    private Task Write(string text) => System.IO.File.WriteAllTextAsync(File, text);
+    private Task WriteConfigAsync(string text) => System.IO.File.WriteAllTextAsync(ConfigPath, text);
 
-    private Task<string> Read() => System.IO.File.ReadAllTextAsync(File);
+    private Task<string> ReadConfigAsync() => System.IO.File.ReadAllTextAsync(ConfigPath);
 
     // Writes a fake daemon whose configuration check always passes, for tests that do not depend on the real check.
     private async Task<string> WriteFakeDaemon(string extraCommands = "")
@@ -44,16 +44,16 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Node_add_assigns_the_next_id_and_the_shared_ports_and_lists_the_remaining_steps()
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
 
         var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Equal(ThreeNodeConfig + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\n", await Read());
+        Assert.Equal(ThreeNodeConfig + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\n", await ReadConfigAsync());
         Assert.Equal($"""
-            added n4 (id 4, 10.0.0.4:5405 [fd00::4]:5406) to {File}
+            added n4 (id 4, 10.0.0.4:5405 [fd00::4]:5406) to {ConfigPath}
             next:
-              1. copy {File} to n1 n2 n3 n4
+              1. copy {ConfigPath} to n1 n2 n3 n4
               2. copy the key file web.key to n4 as well, with mode 0600
               3. start membershipd on n4 before the next step: if it is not running by then, the cluster loses quorum when any other node fails
               4. run once, on any node: mbr config reload
@@ -64,15 +64,15 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Node_remove_edits_the_file_and_lists_stopping_the_daemon_as_the_last_step()
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove 3 --json", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove 3 --json", ConfigPath);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.EndsWith("\"[fd00::2]:5406\"] }\n  # id 3 was n3: do not reuse it for another node\n", await Read(), StringComparison.Ordinal);
+        Assert.EndsWith("\"[fd00::2]:5406\"] }\n  # id 3 was n3: do not reuse it for another node\n", await ReadConfigAsync(), StringComparison.Ordinal);
         Assert.Equal("n3", run.Json.GetProperty("removed").GetProperty("name").GetString());
         Assert.Equal(
-            [$"copy {File} to n1 n2 n3", "run once, on any node: mbr config reload", "then stop n3, which no longer has a vote: systemctl disable --now membershipd"],
+            [$"copy {ConfigPath} to n1 n2 n3", "run once, on any node: mbr config reload", "then stop n3, which no longer has a vote: systemctl disable --now membershipd"],
             run.Json.GetProperty("next").EnumerateArray().Select(static step => step.GetString()));
     }
 
@@ -84,26 +84,26 @@ public sealed class NodeChangeTests : IDisposable
     public async Task Invalid_change_is_rejected_with_the_daemon_error_and_nothing_is_written(string line, string message)
     {
         const string WithResource = ThreeNodeConfig + "resources:\n  - { name: db, type: process, command: [/x], only: [n3] }\n";
-        await Write(WithResource);
+        await WriteConfigAsync(WithResource);
 
         var run = await Run(line);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1608 {File} was not changed, because the result would be invalid: {message}", run.Error, StringComparison.Ordinal);
-        Assert.Equal(WithResource, await Read());
-        Assert.Equal([File], Directory.GetFiles(_scratch.Folder));
+        Assert.StartsWith($"MB1608 {ConfigPath} was not changed, because the result would be invalid: {message}", run.Error, StringComparison.Ordinal);
+        Assert.Equal(WithResource, await ReadConfigAsync());
+        Assert.Equal([ConfigPath], Directory.GetFiles(_scratch.Folder));
     }
 
     [Fact]
     public async Task Existing_errors_in_the_file_are_not_blamed_on_the_change()
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
         var daemon = await WriteFakeDaemon("""f=${1#*=}; echo "{\"mistakes\":[{\"file\":\"$f\",\"line\":9,\"path\":\"quorom\",\"text\":\"is no option.\"}],\"warnings\":[]}"; exit 78""");
 
-        var run = await RunWithDaemon(daemon, "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(daemon, "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1607 cannot edit {File}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith($"MB1607 cannot edit {ConfigPath}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -116,7 +116,7 @@ public sealed class NodeChangeTests : IDisposable
     [InlineData("node remove n9", 4, "MB1013 node n9 not found; known nodes: n1, n2, n3")]
     public async Task Invalid_arguments_report_a_specific_error_and_exit_code(string line, int exitCode, string text)
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
 
         var run = await Run(line);
 
@@ -127,26 +127,26 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Node_add_requires_a_port_if_the_existing_nodes_use_different_ports()
     {
-        await Write(ThreeNodeConfig.Replace("10.0.0.2:5405", "10.0.0.2:5407", StringComparison.Ordinal));
+        await WriteConfigAsync(ThreeNodeConfig.Replace("10.0.0.2:5405", "10.0.0.2:5407", StringComparison.Ordinal));
         var daemon = await WriteFakeDaemon();
 
-        var withoutPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4 [fd00::4]", File);
-        var withPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", File);
+        var withoutPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4 [fd00::4]", ConfigPath);
+        var withPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", ConfigPath);
 
         Assert.Contains("different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", withoutPort.Error, StringComparison.Ordinal);
         Assert.Equal(0, withPort.ExitCode);
-        Assert.Contains("[\"10.0.0.4:5408\", \"[fd00::4]:5409\"]", await Read(), StringComparison.Ordinal);
+        Assert.Contains("[\"10.0.0.4:5408\", \"[fd00::4]:5409\"]", await ReadConfigAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Dry_run_shows_the_changed_lines_and_writes_nothing()
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove n2 --dry-run", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove n2 --dry-run", ConfigPath);
 
         Assert.Equal("   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: do not reuse it for another node\n", run.Output);
-        Assert.Equal(ThreeNodeConfig, await Read());
+        Assert.Equal(ThreeNodeConfig, await ReadConfigAsync());
     }
 
     [Fact]
@@ -155,12 +155,12 @@ public sealed class NodeChangeTests : IDisposable
         var text = "\uFEFF" + ThreeNodeConfig.Replace("\n", "\r\n", StringComparison.Ordinal);
         await System.IO.File.WriteAllTextAsync(_scratch["real.yaml"], text);
         System.IO.File.SetUnixFileMode(_scratch["real.yaml"], (UnixFileMode)0b110_100_000);
-        System.IO.File.CreateSymbolicLink(File, "real.yaml");
+        System.IO.File.CreateSymbolicLink(ConfigPath, "real.yaml");
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Equal("real.yaml", new FileInfo(File).LinkTarget);
+        Assert.Equal("real.yaml", new FileInfo(ConfigPath).LinkTarget);
         Assert.Equal((UnixFileMode)0b110_100_000, System.IO.File.GetUnixFileMode(_scratch["real.yaml"]));
         var bytes = await System.IO.File.ReadAllBytesAsync(_scratch["real.yaml"]);
         Assert.Equal(text + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\r\n", System.Text.Encoding.UTF8.GetString(bytes));
@@ -169,34 +169,34 @@ public sealed class NodeChangeTests : IDisposable
     [RootFact("changes the owner of the file")]
     public async Task Edit_preserves_the_file_owner()
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon($"chown 65534:65533 '{File}'"), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon($"chown 65534:65533 '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(0, run.ExitCode);
-        using var stat = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo("stat", ["-c", "%u:%g", File]) { RedirectStandardOutput = true })!;
+        using var stat = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo("stat", ["-c", "%u:%g", ConfigPath]) { RedirectStandardOutput = true })!;
         Assert.Equal("65534:65533\n", await stat.StandardOutput.ReadToEndAsync());
     }
 
     [Fact]
     public async Task Concurrently_modified_file_is_not_overwritten()
     {
-        await Write(ThreeNodeConfig);
+        await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon($"echo '# mine' >> '{File}'"), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon($"echo '# mine' >> '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(75, run.ExitCode);
         Assert.Contains("MB1609", run.Error, StringComparison.Ordinal);
-        Assert.Equal(ThreeNodeConfig + "# mine\n", await Read());
+        Assert.Equal(ThreeNodeConfig + "# mine\n", await ReadConfigAsync());
         Assert.Equal(2, Directory.GetFiles(_scratch.Folder).Length);   // Only the configuration file and the fake daemon remain.
     }
 
     [Fact]
     public async Task Node_add_lists_certificate_steps_if_the_cluster_uses_TLS_or_a_witness()
     {
-        await Write(ThreeNodeConfig + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
+        await WriteConfigAsync(ThreeNodeConfig + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Contains("copy tls/ca.pem to n4, and issue its own tls/node.pem and tls/node.key: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n", run.Output, StringComparison.Ordinal);
         Assert.Contains("copy w/ca.pem to n4, and issue its own w/node.pem and w/node.key: mbr ca issue n4 --san membership://web/node/n4 --dir DIR\n", run.Output, StringComparison.Ordinal);
@@ -208,6 +208,6 @@ public sealed class NodeChangeTests : IDisposable
         await System.IO.File.WriteAllBytesAsync(_scratch["latin"], [0x63, 0xe9, 0x0a]);
 
         Assert.Contains("MB1603", (await Run("node remove n1")).Error, StringComparison.Ordinal);
-        Assert.Contains("it is not valid UTF-8", (await RunWithDaemon(SourceTree.Daemon, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
+        Assert.Contains("it is not valid UTF-8", (await RunWithDaemon(SourceTree.DaemonLauncher, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
     }
 }

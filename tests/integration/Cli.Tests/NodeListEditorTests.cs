@@ -9,14 +9,14 @@ public class NodeListEditorTests
 {
     private const string Header = "# by hand\ncluster: web   # ours\nkey_file: 'web.key'\n";
 
-    private static ListedNode Node(string name, uint id, params string[] links) => new(name, id, [.. links.Select(IPEndPoint.Parse)], null);
+    private static NodeListEntry Node(string name, uint id, params string[] links) => new(name, id, [.. links.Select(IPEndPoint.Parse)], null);
 
-    private static string Add(string text, ListedNode node) => new NodeListEditor("m.yaml", text).WithNode(node);
+    private static string Add(string text, NodeListEntry node) => new NodeListEditor("m.yaml", text).WithNode(node);
 
     private static string Remove(string text, string name)
     {
         var list = new NodeListEditor("m.yaml", text);
-        return list.WithoutNode(list.Listed.Single(node => node.Name == name));
+        return list.WithoutNode(list.ListedNodes.Single(node => node.Name == name));
     }
 
     /// <summary>YAML layouts of a node list. The text between the two § marks is what adding a third node must insert.</summary>
@@ -44,7 +44,7 @@ public class NodeListEditorTests
             var removed = Remove(added, "n3");
 
             Assert.Equal(after, added);
-            Assert.Equal(added, new NodeListEditor("", removed) is var remaining && remaining.Listed.Count == 2 ? AddAgain(remaining) : null);
+            Assert.Equal(added, new NodeListEditor("", removed) is var remaining && remaining.ListedNodes.Count == 2 ? AddAgain(remaining) : null);
         }
 
         static string AddAgain(NodeListEditor text) => text.WithNode(Node("n3", text.ChooseId("n3"), "10.0.0.3:5405"));
@@ -78,8 +78,8 @@ public class NodeListEditorTests
         Assert.Equal(["n1", "n2", "n3"], parsed.RootElement.GetProperty("nodes").EnumerateArray().Select(static node => node.GetProperty("name").GetString()));
         Assert.Equal(2, parsed.RootElement.GetProperty("nodes")[2].GetProperty("votes").GetInt32());
         Assert.Equal(TwoNodes, Remove(three, "n3"));
-        Assert.Equal(["n2", "n3"], new NodeListEditor("", Remove(three, "n1")).Listed.Select(static node => node.Name));
-        Assert.Equal(["n1", "n3"], new NodeListEditor("", Remove(three, "n2")).Listed.Select(static node => node.Name));
+        Assert.Equal(["n2", "n3"], new NodeListEditor("", Remove(three, "n1")).ListedNodes.Select(static node => node.Name));
+        Assert.Equal(["n1", "n3"], new NodeListEditor("", Remove(three, "n2")).ListedNodes.Select(static node => node.Name));
         using var shorter = System.Text.Json.JsonDocument.Parse(Remove(three, "n2"));
     }
 
@@ -148,7 +148,7 @@ public class NodeListEditorTests
     {
         var error = Assert.Throws<CliException>(() => Add(text, Node("n2", 2, "10.0.0.2:1")));
 
-        Assert.Equal(ErrorCatalogue.CannotChange, error.Entry);
+        Assert.Equal(ErrorCatalogue.CannotEditConfiguration, error.Entry);
         Assert.Contains(problem, error.Message, StringComparison.Ordinal);
     }
 

@@ -14,7 +14,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
     private const string BothPdusPlug1 = "[" + Plug1 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"1\" }]";
     private const string BothPdusPlug2 = "[" + Plug2 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"2\" }]";
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -184,8 +184,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
             + "pcmk_host_map=\"n1:1;n2:2\" pcmk_off_timeout=60 delay=61 action=off";
 
         var run = await ImportAsync(Snmp, NamedNodes, "--out", _scratch.Folder);
-        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System };
-        var check = await MbrRun.WithSetup(setup, "config", "check", _scratch["membership.yaml"]);
+        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System };
+        var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, run.Error + check.Output + check.Error);
         var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
@@ -201,12 +201,12 @@ public sealed class PacemakerFenceImportTests : IDisposable
     {
         var notes = new List<Import.ImportNote>();
         var file = Import.Corosync.PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
-        var cluster = new Import.ImportedConfiguration { Cluster = "c", Source = "", NewKeyReason = "", Quorum = [], Nodes = [new(1, "n1", [], 1)] };
+        var cluster = new Import.ImportedConfiguration { ClusterName = "c", SourceDescription = "", NewKeyReason = "", QuorumSettings = [], Nodes = [new(1, "n1", [], 1)] };
         var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
 
         var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
 
-        Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].Fence[0][0].Parameters);
+        Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].FencingLevels[0][0].Parameters);
         Assert.Contains(notes, static note => note.Text.EndsWith("does not support them: rechecks", StringComparison.Ordinal));
     }
 
@@ -224,10 +224,10 @@ public sealed class PacemakerFenceImportTests : IDisposable
         var random = new Random(1);
         var cluster = new Import.ImportedConfiguration
         {
-            Cluster = "c",
-            Source = "",
+            ClusterName = "c",
+            SourceDescription = "",
             NewKeyReason = "",
-            Quorum = [],
+            QuorumSettings = [],
             Nodes = [new(1, "n1", [], 1), new(2, "n2", [], 1)],
         };
         for (var round = 0; round < 5000; round++)
@@ -246,7 +246,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
             $"totem {{\ncluster_name: web\n}}\nnodelist {{\nnode {{\n{nodes}\n}}\n}}\n");
         await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
         var setup = new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };
-        return await MbrRun.WithSetup(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
+        return await MbrRun.RunWithSetupAsync(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
     }
 
     // Returns the fencing levels of each node in the imported configuration, without the outer brackets.

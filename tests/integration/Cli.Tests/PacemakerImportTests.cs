@@ -58,7 +58,7 @@ public sealed class PacemakerImportTests : IDisposable
         property cib-bootstrap-options: stonith-enabled=true
         """;
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -66,7 +66,7 @@ public sealed class PacemakerImportTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch["corosync.conf"], Corosync);
         await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
-        return await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = LocalHost.Unknown }, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
+        return await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = LocalHostFacts.Unknown }, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
     }
 
     [Theory]

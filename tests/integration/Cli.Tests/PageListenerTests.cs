@@ -10,7 +10,7 @@ namespace Membership.Cli.Tests;
 public sealed class PageListenerTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _stop = new(TimeSpan.FromMinutes(1));
-    private readonly PageListener _listener = new(0);
+    private readonly LoopbackHttpServer _listener = new(0);
     private Task _running = Task.CompletedTask;
 
     public Task InitializeAsync()
@@ -32,9 +32,9 @@ public sealed class PageListenerTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [InlineData("GET /", "a", PageLimits.RequestLineBytesMax, 414)]
-    [InlineData("GET / HTTP/1.1\r\nCookie: ", "a", PageLimits.HeaderBytesMax, 431)]
-    [InlineData("GET / HTTP/1.1\r\n", "A: b\r\n", PageLimits.HeadersMax + 1, 431)]
+    [InlineData("GET /", "a", HttpRequestLimits.RequestLineBytesMax, 414)]
+    [InlineData("GET / HTTP/1.1\r\nCookie: ", "a", HttpRequestLimits.HeaderBytesMax, 431)]
+    [InlineData("GET / HTTP/1.1\r\n", "A: b\r\n", HttpRequestLimits.HeadersMax + 1, 431)]
     [InlineData("POST /do HTTP/1.1\r\nContent-Length: 1000000\r\n\r\n", "a", 10, 413)]
     [InlineData("POST /do HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "a", 10, 413)]
     [InlineData("GET / HTTP/1.1\r\nno colon\r\n\r\n", "", 0, 400)]
@@ -56,19 +56,19 @@ public sealed class PageListenerTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Idle_connections_are_closed_without_stopping_the_server()
     {
-        var idle = await Task.WhenAll(Enumerable.Range(0, PageLimits.ConnectionsMax + 1).Select(_ => ExchangeAsync("")));
+        var idle = await Task.WhenAll(Enumerable.Range(0, HttpRequestLimits.ConnectionsMax + 1).Select(_ => ExchangeAsync("")));
 
         Assert.All(idle, static response => Assert.Empty(response));
         Assert.False(_running.IsCompleted);
     }
 
-    private static Task EchoAsync(PageRequest request, PageResponse response, CancellationToken cancellationToken) =>
+    private static Task EchoAsync(WebPageRequest request, WebPageResponse response, CancellationToken cancellationToken) =>
         response.SendAsync(HttpStatusCode.OK, string.Join(' ', request.Query), cancellationToken);
 
     private async Task<string> ExchangeAsync(string request)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(IPEndPoint.Parse(_listener.Authority), _stop.Token);
+        await client.ConnectAsync(IPEndPoint.Parse(_listener.HostAndPort), _stop.Token);
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request), _stop.Token);
         using var reader = new StreamReader(client.GetStream());
         return await reader.ReadToEndAsync(_stop.Token);

@@ -52,7 +52,7 @@ public sealed class PageTests
 
         Assert.Contains("\"command\":\"mbr node standby n1 && mbr resource move web n2\"", response, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.OK, applied.StatusCode);
-        Assert.Equal([new SetNodeStandbyRequest { Node = 1, Standby = true }, new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move, Node = 2 }], daemon.Requests.ToArray());
+        Assert.Equal([new SetNodeStandbyRequest { Node = 1, Standby = true }, new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move, Node = 2 }], daemon.RecordedRequests.ToArray());
     }
 
     [Fact]
@@ -84,12 +84,12 @@ public sealed class PageTests
         using var applied = await page.Browser.PostAsync("do?standby=1&era=7&place=39", null);
 
         Assert.Equal(HttpStatusCode.Conflict, applied.StatusCode);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
-    private FakeDaemon CreateDaemon() => new() { Status = Clusters.Healthy(), Resources = _table, History = static _ => new GetHistoryResponse(), WhatIf = static _ => new SimulateResponse { Quorate = true, Era = 7, Place = 40 }, QuorumStates = { new Quorum { Quorate = true } } };
+    private FakeDaemon CreateDaemon() => new() { Status = SampleClusterStatuses.Healthy(), Resources = _table, OnGetHistory = static _ => new GetHistoryResponse(), OnSimulate = static _ => new SimulateResponse { Quorate = true, Era = 7, Place = 40 }, QuorumStates = { new Quorum { Quorate = true } } };
 
-    private sealed class RunningPage(MembershipClient daemon, LocalPageServer page, HttpClient browser) : IAsyncDisposable
+    private sealed class RunningPage(MembershipClient daemon, LocalWebPageServer page, HttpClient browser) : IAsyncDisposable
     {
         private readonly CancellationTokenSource _stop = new();
         private Task _running = Task.CompletedTask;
@@ -100,8 +100,8 @@ public sealed class PageTests
 
         public static async Task<RunningPage> StartAsync(FakeDaemon fake, bool sendToken = false)
         {
-            var daemon = await FakeConnector.To(fake).ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
-            var page = LocalPageServer.Open(daemon, 0);
+            var daemon = await FakeConnector.ForDaemon(fake).ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
+            var page = LocalWebPageServer.StartListening(daemon, 0);
             var browser = new HttpClient { BaseAddress = new Uri(page.Url) };
             var open = new RunningPage(daemon, page, browser);
             if (sendToken) browser.DefaultRequestHeaders.Add("X-Membership-Secret", open.AccessToken);

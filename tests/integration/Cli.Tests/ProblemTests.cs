@@ -7,17 +7,17 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests how <c>mbr</c> presents the daemon's problem list to operators and scripts.</summary>
 public sealed class ProblemTests
 {
-    private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon { Status = status }), arguments);
+    private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon { Status = status }), arguments);
 
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
-        MbrRun.WithSetup(new MbrSetup(FakeConnector.To(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
+        MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
 
     private static Problem Problem(int number) => new() { Id = $"node-lost:n{number}", SinceMs = 1000, Level = ProblemLevel.Warning, About = $"n{number}", Text = $"n{number} is gone." };
 
     [Fact]
     public async Task Problem_list_shows_each_problem_with_its_id_and_next_step()
     {
-        var run = await Run(Clusters.Degraded(), "problem", "list");
+        var run = await Run(SampleClusterStatuses.Degraded(), "problem", "list");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.Equal("""
@@ -33,8 +33,8 @@ public sealed class ProblemTests
     [Fact]
     public async Task Problem_list_and_status_print_the_same_problem_fields_in_JSON()
     {
-        var list = await Run(Clusters.Degraded(), "problem", "list", "--json");
-        var status = await Run(Clusters.Degraded(), "status", "--json");
+        var list = await Run(SampleClusterStatuses.Degraded(), "problem", "list", "--json");
+        var status = await Run(SampleClusterStatuses.Degraded(), "status", "--json");
 
         Assert.Equal(
             """{"id":"node-lost:n3","since_ms":14000,"level":"warning","about":"n3","text":"n3 was stopped and left the cluster.","next":"Start it.","command":"systemctl start membershipd","on":"n3","hidden_ms":0,"told_by":[1,2]}""",
@@ -46,7 +46,7 @@ public sealed class ProblemTests
     [Fact]
     public async Task Hidden_problems_share_one_line_that_shows_until_when_they_are_hidden()
     {
-        var status = Clusters.Degraded();
+        var status = SampleClusterStatuses.Degraded();
         status.Problems[0].HiddenMs = 2 * 3600_000;
         status.Problems[1].HiddenMs = 30 * 3600_000;
 
@@ -61,7 +61,7 @@ public sealed class ProblemTests
     [Fact]
     public async Task Note_takes_one_line_in_status_and_shows_its_next_step_in_problem_list()
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.Problems.Add(new Problem { Id = "stalls:n1", Level = ProblemLevel.Note, Text = "n1 was busy.", Next = "Look for load." });
 
         Assert.Contains("goes on.\n ● n1 was busy.\n\n", (await Run(status, "status")).Output, StringComparison.Ordinal);
@@ -71,7 +71,7 @@ public sealed class ProblemTests
     [Fact]
     public async Task Status_truncates_a_long_problem_list_to_keep_the_node_table_visible()
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.Problems.Add(Enumerable.Range(1, 9).Select(Problem));
 
         var run = await Run(status, "status");
@@ -84,7 +84,7 @@ public sealed class ProblemTests
     [Fact]
     public async Task Suggested_command_that_does_not_fit_moves_unbroken_to_the_next_line()
     {
-        var run = await Run(Clusters.Degraded(), Terminal.Plain with { Width = 45 }, "status");
+        var run = await Run(SampleClusterStatuses.Degraded(), Terminal.Plain with { Width = 45 }, "status");
 
         Assert.Contains("""
 
@@ -101,13 +101,13 @@ public sealed class ProblemTests
     [Fact]
     public async Task Why_shows_resource_problems_but_not_those_of_a_cluster_with_the_same_name()
     {
-        var status = Clusters.NoQuorum();
+        var status = SampleClusterStatuses.NoQuorum();
         status.Problems.Add(new Problem { Id = "resource-elsewhere:web", About = "web", Level = ProblemLevel.Critical, Text = "Another machine answers for web." });
         var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "web", Type = "ip", State = ResourceState.Running, Owner = 1 } }, Nodes = { new ResourceNode { Node = 1, Name = "n1" } }, Quorate = true };
-        var daemon = new FakeDaemon { Status = status, Resources = resources, Explanation = new ExplainResourceResponse { Resource = resources.Resources[0] } };
+        var daemon = new FakeDaemon { Status = status, Resources = resources, ExplainResourceResult = new ExplainResourceResponse { Resource = resources.Resources[0] } };
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "why", "web");
-        var json = await MbrRun.WithDaemons(FakeConnector.To(daemon), "why", "web", "--json");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "why", "web");
+        var json = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "why", "web", "--json");
 
         Assert.EndsWith(" ✖ Another machine answers for web.\n", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("may not act", run.Output, StringComparison.Ordinal);
@@ -117,23 +117,23 @@ public sealed class ProblemTests
     [Fact]
     public async Task Hide_and_show_send_the_hide_duration_to_the_daemon()
     {
-        var daemon = new FakeDaemon { Status = Clusters.Degraded() };
-        var hidden = await MbrRun.WithDaemons(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--for", "2h");
-        var json = await MbrRun.WithDaemons(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--json");
-        var shown = await MbrRun.WithDaemons(FakeConnector.To(daemon), "problem", "show", "node-lost:n3");
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Degraded() };
+        var hidden = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "problem", "hide", "node-lost:n3", "--for", "2h");
+        var json = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "problem", "hide", "node-lost:n3", "--json");
+        var shown = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "problem", "show", "node-lost:n3");
 
         Assert.Equal("node-lost:n3 is hidden until 14:03 (undo with mbr problem show node-lost:n3)\n", hidden.Output);
         Assert.Equal(8 * 3600_000, json.Json.GetProperty("hidden_ms").GetInt64());
         Assert.Equal("node-lost:n3 is not hidden\n", shown.Output);
-        Assert.Equal([2 * 3600_000, 8 * 3600_000, 0], daemon.Requests.Cast<HideProblemRequest>().Select(static request => request.ForMs));
+        Assert.Equal([2 * 3600_000, 8 * 3600_000, 0], daemon.RecordedRequests.Cast<HideProblemRequest>().Select(static request => request.ForMs));
     }
 
     [Fact]
     public async Task Hiding_an_unknown_problem_exits_4_and_an_invalid_duration_exits_64()
     {
-        var missing = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n9\e[2J");
-        var tooLong = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n3", "--for", "9999h");
-        var negative = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n3", "--for", "-1s");
+        var missing = await Run(SampleClusterStatuses.Degraded(), "problem", "hide", "node-lost:n9\e[2J");
+        var tooLong = await Run(SampleClusterStatuses.Degraded(), "problem", "hide", "node-lost:n3", "--for", "9999h");
+        var negative = await Run(SampleClusterStatuses.Degraded(), "problem", "hide", "node-lost:n3", "--for", "-1s");
 
         Assert.Equal((4, 64, 64), (missing.ExitCode, tooLong.ExitCode, negative.ExitCode));
         Assert.DoesNotContain('\e', missing.Error);
@@ -142,7 +142,7 @@ public sealed class ProblemTests
     [Fact]
     public async Task Problems_are_derived_from_the_status_of_an_older_daemon_without_a_problem_list()
     {
-        var status = Clusters.Degraded();
+        var status = SampleClusterStatuses.Degraded();
         status.Problems.Clear();
         status.NextFailure = "";
         status.WitnessTrouble = "the witness w:5403 does not answer this node";
@@ -163,7 +163,7 @@ public sealed class ProblemTests
     [InlineData("--crit 2", 2, "PROBLEMS CRITICAL")]
     public async Task Check_problems_reports_the_status_problems_and_applies_the_thresholds(string options, int exitCode, string expected)
     {
-        var status = Clusters.Degraded();
+        var status = SampleClusterStatuses.Degraded();
         status.Problems.Add(new Problem { Id = "upgrade:web", Level = ProblemLevel.Note, Text = "worth knowing" });
 
         var run = await Run(status, ["check", "problems", .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
@@ -175,8 +175,8 @@ public sealed class ProblemTests
     [Fact]
     public async Task Check_problems_is_critical_for_a_critical_problem_unless_it_is_hidden()
     {
-        var minority = await Run(Clusters.NoQuorum(), "check", "problems");
-        var status = Clusters.NoQuorum();
+        var minority = await Run(SampleClusterStatuses.NoQuorum(), "check", "problems");
+        var status = SampleClusterStatuses.NoQuorum();
         status.Problems[0].HiddenMs = 1;
         var hidden = await Run(status, "check", "problems");
 
@@ -187,10 +187,10 @@ public sealed class ProblemTests
     [Fact]
     public async Task Watch_prints_problems_between_views_and_its_count_limit_applies_to_views()
     {
-        var daemon = new FakeDaemon { Status = Clusters.Degraded(), Views = { Clusters.View(1, [1, 2]), Clusters.View(2, [1]) }, StreamsEnd = true };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Degraded(), ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]), SampleClusterStatuses.CreateView(2, [1]) }, EndsStreamsAfterLastItem = true };
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "watch", "--count", "2");
-        var one = await MbrRun.WithDaemons(FakeConnector.To(daemon), "watch", "--count", "1");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "watch", "--count", "2");
+        var one = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "watch", "--count", "1");
 
         Assert.Equal(["view", "problem:", "problem:", "view"], run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' ')[2]));
         Assert.Single(one.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
@@ -199,7 +199,7 @@ public sealed class ProblemTests
     [Fact]
     public void Resolved_problem_is_reported_once()
     {
-        var (changes, status) = (new ProblemChangeTracker(), Clusters.Degraded());
+        var (changes, status) = (new ProblemChangeTracker(), SampleClusterStatuses.Degraded());
         changes.Update(ProblemList.FromStatus(status));
         status.Problems[0].Text = "n3 was stopped 5 s ago.";
         status.Problems.RemoveAt(1);
@@ -213,7 +213,7 @@ public sealed class ProblemTests
     [InlineData("\u202egone\u0000\u009b2J")]
     public async Task Control_characters_in_problem_text_are_escaped_on_screen_and_preserved_in_JSON(string hostileText)
     {
-        var status = Clusters.Degraded();
+        var status = SampleClusterStatuses.Degraded();
         (status.Problems[0].Id, status.Problems[0].Text, status.Problems[0].Next, status.Problems[0].Command, status.Problems[0].On, status.NextFailure) = (hostileText, hostileText, hostileText, hostileText, hostileText, hostileText);
         status.Problems[1].Text = new string('x', 100_000);
 

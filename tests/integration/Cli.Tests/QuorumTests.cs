@@ -15,7 +15,7 @@ public sealed class QuorumTests
         VotesExpected = 3,
         Reason = quorate ? "2 of 3 votes, need 2; n3 is missing" : "1 of 3 votes, need 2; n2 and n3 are missing",
         Mode = "majority",
-        View = Clusters.View(1, quorate ? [1, 2] : [1]),
+        View = SampleClusterStatuses.CreateView(1, quorate ? [1, 2] : [1]),
         Members =
         {
             new QuorumMember { Node = 1, Name = "n1", Votes = 1, Present = true },
@@ -29,12 +29,12 @@ public sealed class QuorumTests
 
     private static FakeDaemon CreateDaemon(params Quorum[] quorumStates)
     {
-        var daemon = new FakeDaemon { Status = Clusters.Healthy() };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
         daemon.QuorumStates.AddRange(quorumStates);
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
     [Fact]
     public async Task Quorum_status_shows_the_nodes_present_and_the_reason_for_quorum()
@@ -150,9 +150,9 @@ public sealed class QuorumTests
     [Fact]
     public async Task Quorum_watch_exits_0_on_interrupt_and_fails_if_the_daemon_ends_the_stream()
     {
-        var interrupted = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(CreateDaemon(QuorumState(true)))) { InterruptAfterLines = 1 }, "quorum", "watch");
+        var interrupted = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(CreateDaemon(QuorumState(true)))) { InterruptAfterLines = 1 }, "quorum", "watch");
         var ended = CreateDaemon(QuorumState(true));
-        ended.StreamsEnd = true;
+        ended.EndsStreamsAfterLastItem = true;
 
         Assert.Equal(0, interrupted.ExitCode);
         Assert.Contains("MB1503", (await Run(ended, "quorum", "watch")).Error, StringComparison.Ordinal);
@@ -168,7 +168,7 @@ public sealed class QuorumTests
         var run = await Run(daemon, "quorum", "set-votes", node, "3", "--json");
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Equal(new SetVotesRequest { Node = 2, Votes = 3 }, Assert.Single(daemon.Requests));
+        Assert.Equal(new SetVotesRequest { Node = 2, Votes = 3 }, Assert.Single(daemon.RecordedRequests));
         Assert.Equal("""{"id":2,"name":"n2","votes":3,"expected":6}""" + "\n", run.Output);
     }
 
@@ -181,7 +181,7 @@ public sealed class QuorumTests
 
         Assert.Equal(4, run.ExitCode);
         Assert.StartsWith("MB1013 node n\\x1b9 not found; known nodes: n1, n2, n3\n", run.Error, StringComparison.Ordinal);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public sealed class QuorumTests
 
         Assert.Equal("expected votes set to 5; quorum needs 3\n", expected.Output);
         Assert.Equal("""{"cancelled":true}""" + "\n", cancelled.Output);
-        Assert.Equal([new SetExpectedVotesRequest { Votes = 5 }, new CancelWaitForAllRequest()], daemon.Requests);
+        Assert.Equal([new SetExpectedVotesRequest { Votes = 5 }, new CancelWaitForAllRequest()], daemon.RecordedRequests);
     }
 
     [Theory]
@@ -211,7 +211,7 @@ public sealed class QuorumTests
         var daemon = CreateDaemon(QuorumState(true));
 
         Assert.Equal(64, (await Run(daemon, line.Split(' '))).ExitCode);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
     [Theory]
@@ -229,11 +229,11 @@ public sealed class QuorumTests
     {
         var arguments = line.Split(' ');
         var refusing = CreateDaemon();
-        refusing.Failure = FakeDaemon.Error(StatusCode.PermissionDenied, "you have the role read, admin is needed");
+        refusing.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.PermissionDenied, "you have the role read, admin is needed");
 
-        var missing = await MbrRun.WithDaemons(new FakeConnector(), arguments);
+        var missing = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), arguments);
         var refused = await Run(refusing, arguments);
-        var silent = await MbrRun.WithDaemons(new UnresponsiveConnector(), [.. arguments, "--timeout", "50ms"]);
+        var silent = await MbrRun.RunWithDaemonsAsync(new UnresponsiveConnector(), [.. arguments, "--timeout", "50ms"]);
 
         Assert.Equal((3, 5, 6), (missing.ExitCode, refused.ExitCode, silent.ExitCode));
         Assert.Contains("MB1206", silent.Error, StringComparison.Ordinal);
@@ -261,29 +261,29 @@ public sealed class QuorumTests
     {
         var daemon = CreateDaemon();
         daemon.Status!.NodeName = "n2";
-        daemon.OnLeave = () => daemon.Failure = FakeDaemon.Error(StatusCode.Unavailable, "gone");
+        daemon.OnLeave = () => daemon.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
 
         var run = await Run(daemon, "node", "stop", "n2", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal("""{"id":2,"name":"n2","stopped":true}""" + "\n", run.Output);
-        Assert.Equal(new LeaveRequest(), Assert.Single(daemon.Requests));
+        Assert.Equal(new LeaveRequest(), Assert.Single(daemon.RecordedRequests));
     }
 
     [Fact]
     public async Task Node_stop_of_a_remote_node_waits_until_it_has_left_the_view()
     {
         var local = CreateDaemon();
-        local.Views.AddRange([Clusters.View(1, [1, 2, 3]), Clusters.View(2, [1, 2], transitional: true, left: [3]), Clusters.View(3, [1, 2])]);
+        local.ViewsToStream.AddRange([SampleClusterStatuses.CreateView(1, [1, 2, 3]), SampleClusterStatuses.CreateView(2, [1, 2], transitional: true, left: [3]), SampleClusterStatuses.CreateView(3, [1, 2])]);
         var remote = CreateDaemon();
         (remote.Status!.Node, remote.Status.NodeName) = (3, "n3");
-        remote.OnLeave = () => remote.Failure = FakeDaemon.Error(StatusCode.Unavailable, "gone");
+        remote.OnLeave = () => remote.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(local).Add("/n3.sock", remote), "node", "stop", "n3", "--at", "/n3.sock");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(local).Add("/n3.sock", remote), "node", "stop", "n3", "--at", "/n3.sock");
 
         Assert.Equal("n3 has left the cluster and its daemon has stopped\n", run.Output);
-        Assert.Empty(local.Requests);
-        Assert.Single(remote.Requests);
+        Assert.Empty(local.RecordedRequests);
+        Assert.Single(remote.RecordedRequests);
     }
 
     [Fact]
@@ -295,7 +295,7 @@ public sealed class QuorumTests
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("MB1015 the daemon at /run/membership/api.sock belongs to n2, not to n3", run.Error, StringComparison.Ordinal);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
     [Fact]
@@ -305,7 +305,7 @@ public sealed class QuorumTests
         var restarts = CreateDaemon();
         restarts.OnLeave = () => restarts.Status = new GetStatusResponse(restarts.Status) { Boot = "another" };
 
-        var timedOut = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(keepsRunning)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
+        var timedOut = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(keepsRunning)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
 
         Assert.Equal(6, timedOut.ExitCode);
         Assert.Contains("MB1308 n2 was asked to leave the cluster but is still running after 50ms", timedOut.Error, StringComparison.Ordinal);

@@ -10,7 +10,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the lease times shown for a daemon on another host, whose clock may drift relative to the local clock.</summary>
 public sealed class RemoteQuorumTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -42,7 +42,7 @@ public sealed class RemoteQuorumTests : IDisposable
 
     private async Task RunCaCommandAsync(params string[] arguments)
     {
-        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, ["ca", .. arguments, "--dir", _scratch["pki"]]);
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, ["ca", .. arguments, "--dir", _scratch["pki"]]);
         Assert.Equal("", run.Error);
     }
 
@@ -50,7 +50,7 @@ public sealed class RemoteQuorumTests : IDisposable
     {
         var files = TlsFilesFor("me");
         var port = address[address.LastIndexOf(':')..].TrimEnd('/');
-        return MbrRun.WithDaemons(
+        return MbrRun.RunWithDaemonsAsync(
             new DaemonConnector(static _ => null),
             [.. arguments, "--timeout", "30s", "--socket", $"https://127.0.0.1{port}", "--tls-ca", files.Authorities, "--tls-cert", files.Certificate, "--tls-key", files.Key]);
     }

@@ -10,7 +10,7 @@ public sealed class ResourceTests
     /// <summary>Creates a fake daemon on which web-ip runs on n1, db is blocked by the lost node n3, and n2 is in standby.</summary>
     private static FakeDaemon CreateDaemon() => new()
     {
-        Status = Clusters.Healthy(),
+        Status = SampleClusterStatuses.Healthy(),
         Resources = new ResourceTable
         {
             Resources =
@@ -58,7 +58,7 @@ public sealed class ResourceTests
         return table;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
     [Fact]
     public async Task List_shows_all_resources_and_explains_those_that_are_not_running()
@@ -124,7 +124,7 @@ public sealed class ResourceTests
         var withResources = await Run(CreateDaemon(), "status");
         var withoutResources = CreateDaemon();
         withoutResources.Resources!.Resources.Clear();
-        var older = new FakeDaemon { Status = Clusters.Healthy() };
+        var older = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
         var before = (await Run(older, "status")).Output;
 
         Assert.Equal(before +
@@ -169,7 +169,7 @@ public sealed class ResourceTests
     public async Task Status_JSON_has_five_fields_per_resource_and_no_resources_for_an_older_daemon()
     {
         var run = await Run(CreateDaemon(), "status", "--json");
-        var older = await Run(new FakeDaemon { Status = Clusters.Healthy() }, "status", "--json");
+        var older = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "status", "--json");
 
         Assert.Equal(
             """[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers"},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it"}]""",
@@ -183,7 +183,7 @@ public sealed class ResourceTests
         var daemon = CreateDaemon();
         daemon.ResourceUpdates.Add(NextTable(daemon.Resources!, ResourceState.Running, 2));
 
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
 
         Assert.EndsWith("\n 12:03:07  web-ip is running on n2: an operator moved it here\n", run.Output, StringComparison.Ordinal);
     }
@@ -195,7 +195,7 @@ public sealed class ResourceTests
     [InlineData("why web-ip")]
     public async Task Daemon_without_resource_support_is_reported_with_an_upgrade_hint(string line)
     {
-        var run = await Run(new FakeDaemon { Status = Clusters.Healthy() }, line.Split(' '));
+        var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, line.Split(' '));
 
         Assert.Equal(1, run.ExitCode);
         Assert.StartsWith("MB1311 the daemon on n2 (version 0.1.0) is too old to support resources\n", run.Error, StringComparison.Ordinal);
@@ -212,13 +212,13 @@ public sealed class ResourceTests
         var run = await Run(daemon, "resource", "move", "web-ip", node);
 
         Assert.Equal(("web-ip is running on n2\n", "", 0), (run.Output, run.Error, run.ExitCode));
-        Assert.Equal(new ActOnResourceRequest { Name = "web-ip", Action = ResourceAction.Move, Node = 2 }, Assert.Single(daemon.Requests));
+        Assert.Equal(new ActOnResourceRequest { Name = "web-ip", Action = ResourceAction.Move, Node = 2 }, Assert.Single(daemon.RecordedRequests));
     }
 
     [Fact]
     public async Task Move_prints_each_intermediate_state_on_a_terminal()
     {
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(CreateMovingDaemon())) { Terminal = new Terminal(100, IsLive: true, HasColour: false, HasUnicode: true) }, "resource", "move", "web-ip", "n2");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(CreateMovingDaemon())) { Terminal = new Terminal(100, SupportsRedraw: true, HasColour: false, HasUnicode: true) }, "resource", "move", "web-ip", "n2");
 
         Assert.Equal(
             """
@@ -248,7 +248,7 @@ public sealed class ResourceTests
             movedBack.Resources[0].Wanted = 1;
             daemon.ResourceUpdates.Add(movedBack);
         };
-        daemon.Explanation = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 2, Name = "n2", Reason = "web-ip failed 4 times on n2 (no such device)" } } };
+        daemon.ExplainResourceResult = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 2, Name = "n2", Reason = "web-ip failed 4 times on n2 (no such device)" } } };
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2");
 
@@ -303,7 +303,7 @@ public sealed class ResourceTests
 
         Assert.Equal((expected + "\n", "", 0), (run.Output, run.Error, run.ExitCode));
         Assert.Equal("web-ip", json.Json.GetProperty("name").GetString());
-        Assert.Equal(new ActOnResourceRequest { Name = "web-ip", Action = action, Node = node }, daemon.Requests.First());
+        Assert.Equal(new ActOnResourceRequest { Name = "web-ip", Action = action, Node = node }, daemon.RecordedRequests.First());
     }
 
     [Fact]
@@ -320,7 +320,7 @@ public sealed class ResourceTests
         var run = await Run(daemon, "node", "standby", "n1");
 
         Assert.Equal(("n1 is in standby; web-ip is running on n2\n", "", 0), (run.Output, run.Error, run.ExitCode));
-        Assert.Equal(new SetNodeStandbyRequest { Node = 1, Standby = true }, Assert.Single(daemon.Requests));
+        Assert.Equal(new SetNodeStandbyRequest { Node = 1, Standby = true }, Assert.Single(daemon.RecordedRequests));
     }
 
     [Fact]
@@ -338,14 +338,14 @@ public sealed class ResourceTests
 
         Assert.Equal("n2 is online\n", online.Output);
         Assert.Equal("""{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":true,"section_differs":false,"keeper_missing":false,"resources":[]}""" + "\n", down.Output);
-        Assert.Equal([new SetNodeStandbyRequest { Node = 2 }, new ConfirmNodeDownRequest { Node = 3 }], daemon.Requests);
+        Assert.Equal([new SetNodeStandbyRequest { Node = 2 }, new ConfirmNodeDownRequest { Node = 3 }], daemon.RecordedRequests);
     }
 
     [Fact]
     public async Task Why_explains_the_placement_for_each_node_and_what_would_change_it()
     {
         var daemon = CreateDaemon();
-        daemon.Explanation = new ExplainResourceResponse
+        daemon.ExplainResourceResult = new ExplainResourceResponse
         {
             Resource = daemon.Resources!.Resources[0],
             Decision = "it runs on n1, the first node it prefers",
@@ -359,7 +359,7 @@ public sealed class ResourceTests
         };
 
         var run = await Run(daemon, "why", "web-ip");
-        var narrow = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { Terminal = Terminal.Plain with { Width = 20 } }, "why", "web-ip");
+        var narrow = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { Terminal = Terminal.Plain with { Width = 20 } }, "why", "web-ip");
         var json = await Run(daemon, "why", "web-ip", "--json");
 
         Assert.Equal(
@@ -399,14 +399,14 @@ public sealed class ResourceTests
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.StartsWith(error, run.Error, StringComparison.Ordinal);
-        Assert.Empty(daemon.Requests);
+        Assert.Empty(daemon.RecordedRequests);
     }
 
     [Fact]
     public async Task Rejected_request_exits_65_with_the_daemon_error_message()
     {
         var daemon = CreateDaemon();
-        daemon.OnResourceChange = static (_, _) => throw FakeDaemon.Error(StatusCode.FailedPrecondition, "n1 is a member: it cannot be confirmed down");
+        daemon.OnResourceChange = static (_, _) => throw FakeDaemon.CreateRpcError(StatusCode.FailedPrecondition, "n1 is a member: it cannot be confirmed down");
 
         var run = await Run(daemon, "node", "confirm-down", "n1");
 
@@ -420,7 +420,7 @@ public sealed class ResourceTests
         var daemon = CreateDaemon();
         var db = daemon.Resources!.Resources[1];
         db.Reason = db.Type = db.Failures[0].Reason = daemon.Resources.Nodes[1].Name = "a\e[2J\u202eb\n";
-        daemon.Explanation = new ExplainResourceResponse { Resource = db, Decision = db.Reason, Nodes = { new NodeChoice { Name = db.Reason, Reason = db.Reason } }, Changes = { db.Reason } };
+        daemon.ExplainResourceResult = new ExplainResourceResponse { Resource = db, Decision = db.Reason, Nodes = { new NodeChoice { Name = db.Reason, Reason = db.Reason } }, Changes = { db.Reason } };
 
         foreach (var line in (string[])["status", "resource list", "resource show db", "why db", "why db --json"])
         {

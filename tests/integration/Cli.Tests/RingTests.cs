@@ -9,7 +9,7 @@ public sealed class RingTests
 {
     private const string HelloHashPrefix = "2cf24dba5fb0a30e"; // The first 16 hex digits of sha256("hello").
 
-    private static RingEvent Message(ulong seq, uint sender, string payload, string ringId = "", string incarnation = "") => new()
+    private static RingEvent CreateMessageEvent(ulong seq, uint sender, string payload, string ringId = "", string incarnation = "") => new()
     {
         Position = seq,
         TNs = (long)seq * 10,
@@ -27,21 +27,21 @@ public sealed class RingTests
         },
     };
 
-    private static SubscribeResponse Batch(params RingEvent[] events) => new() { Events = { events } };
+    private static SubscribeResponse CreateSubscribeResponse(params RingEvent[] events) => new() { Events = { events } };
 
     private static FakeDaemon CreateStreamingDaemon(params RingEvent[] events) => new()
     {
-        Stream = { Batch(new RingEvent { Position = 1, TNs = 5, View = Clusters.View(1, [1, 2]) }), Batch(events) },
-        StreamsEnd = true,
+        SubscribeResponses = { CreateSubscribeResponse(new RingEvent { Position = 1, TNs = 5, View = SampleClusterStatuses.CreateView(1, [1, 2]) }), CreateSubscribeResponse(events) },
+        EndsStreamsAfterLastItem = true,
     };
 
     [Fact]
     public async Task Tail_prints_the_view_first_and_fills_in_fields_that_the_stream_omits()
     {
         var daemon = CreateStreamingDaemon(
-            Message(7, 2, "hello", "1.2a.9f3c51d0", "9f3c000000000002"), Message(8, 2, "hello"), Message(9, 1, "", incarnation: "9f3c000000000001"));
+            CreateMessageEvent(7, 2, "hello", "1.2a.9f3c51d0", "9f3c000000000002"), CreateMessageEvent(8, 2, "hello"), CreateMessageEvent(9, 1, "", incarnation: "9f3c000000000001"));
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "3");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json", "--count", "3");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal($$"""
@@ -57,9 +57,9 @@ public sealed class RingTests
     public async Task Tail_distinguishes_the_ring_that_ordered_a_message_from_the_view_that_delivered_it()
     {
         var daemon = CreateStreamingDaemon(
-            new RingEvent { View = Clusters.View(2, [1], transitional: true, left: [2]) }, Message(8, 1, "x", "1.2a.9f3c51d0", "b1"));
+            new RingEvent { View = SampleClusterStatuses.CreateView(2, [1], transitional: true, left: [2]) }, CreateMessageEvent(8, 1, "x", "1.2a.9f3c51d0", "b1"));
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "1");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json", "--count", "1");
 
         Assert.Equal("transitional", run.JsonLines[1].GetProperty("kind").GetString());
         Assert.Equal("t:1.2b.9f3c51d0/1.29.9f3c51d0", run.JsonLines[2].GetProperty("view").GetString());
@@ -69,9 +69,9 @@ public sealed class RingTests
     [Fact]
     public async Task Disconnected_slow_reader_prints_the_resume_position_last_and_exits_1()
     {
-        var daemon = CreateStreamingDaemon(Message(7, 2, "x", "r", "b"), new RingEvent { Cut = new Cut { Resume = 991, Reason = "queue of 4096 events is full" } });
+        var daemon = CreateStreamingDaemon(CreateMessageEvent(7, 2, "x", "r", "b"), new RingEvent { Cut = new Cut { Resume = 991, Reason = "queue of 4096 events is full" } });
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.EndsWith("\n{\"event\":\"cut\",\"resume\":991}\n", run.Output, StringComparison.Ordinal);
@@ -81,17 +81,17 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_resumes_after_the_requested_position()
     {
-        var daemon = CreateStreamingDaemon(Message(7, 2, "x", "r", "b"));
+        var daemon = CreateStreamingDaemon(CreateMessageEvent(7, 2, "x", "r", "b"));
 
-        await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--after", "991", "--count", "1");
+        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--after", "991", "--count", "1");
 
-        Assert.Equal(991ul, Assert.Single(daemon.Requests.OfType<SubscribeRequest>()).AfterPosition);
+        Assert.Equal(991ul, Assert.Single(daemon.RecordedRequests.OfType<SubscribeRequest>()).AfterPosition);
     }
 
     [Fact]
     public async Task Tail_exits_1_if_the_daemon_ends_the_stream()
     {
-        var run = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon()), "ring", "tail", "--json");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon()), "ring", "tail", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1503", run.Error, StringComparison.Ordinal);
@@ -101,10 +101,10 @@ public sealed class RingTests
     [Fact]
     public async Task Interrupted_tail_exits_0()
     {
-        var daemon = CreateStreamingDaemon(Message(7, 2, "x", "r", "b"));
-        daemon.StreamsEnd = false;
+        var daemon = CreateStreamingDaemon(CreateMessageEvent(7, 2, "x", "r", "b"));
+        daemon.EndsStreamsAfterLastItem = false;
 
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { InterruptAfterLines = 2 }, "ring", "tail", "--json");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 2 }, "ring", "tail", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(2, run.JsonLines.Count);
@@ -113,7 +113,7 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_text_output_contains_no_control_characters()
     {
-        var run = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon(Message(7, 2, "hello", "r\e", "b"))), "ring", "tail", "--count", "1");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r\e", "b"))), "ring", "tail", "--count", "1");
 
         Assert.Equal($"-- view 42 (1.2a.9f3c51d0) members n1 n2\n7.1  n2 #55  agreed  5 B  sha256 {HelloHashPrefix}\n", run.Output);
     }
@@ -121,8 +121,8 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_prints_the_payload_when_requested()
     {
-        var text = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon(Message(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload");
-        var json = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon(Message(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload", "--json");
+        var text = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload");
+        var json = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload", "--json");
 
         Assert.EndsWith($"sha256 {HelloHashPrefix}  hello\n", text.Output, StringComparison.Ordinal);
         Assert.Equal("hello"u8.ToArray(), json.JsonLines[^1].GetProperty("payload").GetBytesFromBase64());
@@ -133,13 +133,13 @@ public sealed class RingTests
     {
         var daemon = new FakeDaemon();
 
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { Input = "hello"u8.ToArray() }, "ring", "send", "--json");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { RedirectedInput = "hello"u8.ToArray() }, "ring", "send", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(
             $"{{\"event\":\"sent\",\"counter\":1,\"ring_id\":\"1.2a.9f3c51d0\",\"seq\":2,\"index\":0,\"size\":5,\"sha256\":\"{HelloHashPrefix}\",\"t_ns\":1000}}\n",
             run.Output);
-        Assert.Equal("hello"u8.ToArray(), Assert.Single(daemon.Received).Payload);
+        Assert.Equal("hello"u8.ToArray(), Assert.Single(daemon.ReceivedMulticasts).Payload);
     }
 
     [Fact]
@@ -147,12 +147,12 @@ public sealed class RingTests
     {
         var daemon = new FakeDaemon
         {
-            Receipt = static (counter, _, _) => counter == 2
+            ReceiptFactory = static (counter, _, _) => counter == 2
                 ? new Receipt { Counter = 2, Failure = "view changed \"now\"", TNs = 9 }
                 : new Receipt { Counter = counter, RingId = "r", Seq = counter, TNs = 9 },
         };
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "send", "--json", "--count", "3");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "send", "--json", "--count", "3");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Equal("{\"event\":\"failed\",\"counter\":2,\"reason\":\"view changed \\\"now\\\"\",\"t_ns\":9}", run.Output.Split('\n')[1]);
@@ -167,24 +167,24 @@ public sealed class RingTests
         var sameSeed = new FakeDaemon();
         var otherSeed = new FakeDaemon();
 
-        await MbrRun.WithDaemons(FakeConnector.To(first), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5", "--level", "safe");
-        await MbrRun.WithDaemons(FakeConnector.To(sameSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5");
-        await MbrRun.WithDaemons(FakeConnector.To(otherSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "6");
+        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(first), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5", "--level", "safe");
+        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(sameSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5");
+        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(otherSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "6");
 
-        Assert.Equal(1000, first.Received.Select(static sent => Convert.ToHexString(sent.Payload)).Distinct().Count());
-        Assert.Equal(first.Received.Select(static sent => sent.Payload), sameSeed.Received.Select(static sent => sent.Payload));
-        Assert.NotEqual(first.Received.First().Payload, otherSeed.Received.First().Payload);
-        Assert.All(first.Received, static sent => Assert.Equal(13, sent.Payload.Length));
-        Assert.All(first.Received, static sent => Assert.Equal(DeliveryLevel.Safe, sent.Level));
-        Assert.All(sameSeed.Received, static sent => Assert.Equal(DeliveryLevel.Agreed, sent.Level));
+        Assert.Equal(1000, first.ReceivedMulticasts.Select(static sent => Convert.ToHexString(sent.Payload)).Distinct().Count());
+        Assert.Equal(first.ReceivedMulticasts.Select(static sent => sent.Payload), sameSeed.ReceivedMulticasts.Select(static sent => sent.Payload));
+        Assert.NotEqual(first.ReceivedMulticasts.First().Payload, otherSeed.ReceivedMulticasts.First().Payload);
+        Assert.All(first.ReceivedMulticasts, static sent => Assert.Equal(13, sent.Payload.Length));
+        Assert.All(first.ReceivedMulticasts, static sent => Assert.Equal(DeliveryLevel.Safe, sent.Level));
+        Assert.All(sameSeed.ReceivedMulticasts, static sent => Assert.Equal(DeliveryLevel.Agreed, sent.Level));
     }
 
     [Fact]
     public async Task Send_times_out_if_no_receipt_arrives()
     {
-        var daemon = new FakeDaemon { Receipt = null };
+        var daemon = new FakeDaemon { ReceiptFactory = null };
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "send", "--count", "3", "--timeout", "50ms");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "send", "--count", "3", "--timeout", "50ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("MB1206", run.Error, StringComparison.Ordinal);
@@ -194,7 +194,7 @@ public sealed class RingTests
     [Fact]
     public async Task Send_without_a_payload_is_a_usage_error()
     {
-        var run = await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon()), "ring", "send");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon()), "ring", "send");
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("MB1008", run.Error, StringComparison.Ordinal);
@@ -203,12 +203,12 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_prints_all_of_200000_messages()
     {
-        var batch = Batch([.. Enumerable.Range(0, 1000).Select(static number => Message((ulong)number, 2, new string('x', 64), number == 0 ? "1.2a.9f3c51d0" : "", number == 0 ? "9f3c000000000002" : ""))]);
-        var daemon = new FakeDaemon { StreamsEnd = true };
-        daemon.Stream.Add(Batch(new RingEvent { View = Clusters.View(1, [1, 2]) }));
-        daemon.Stream.AddRange(Enumerable.Repeat(batch, 200));
+        var batch = CreateSubscribeResponse([.. Enumerable.Range(0, 1000).Select(static number => CreateMessageEvent((ulong)number, 2, new string('x', 64), number == 0 ? "1.2a.9f3c51d0" : "", number == 0 ? "9f3c000000000002" : ""))]);
+        var daemon = new FakeDaemon { EndsStreamsAfterLastItem = true };
+        daemon.SubscribeResponses.Add(CreateSubscribeResponse(new RingEvent { View = SampleClusterStatuses.CreateView(1, [1, 2]) }));
+        daemon.SubscribeResponses.AddRange(Enumerable.Repeat(batch, 200));
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "200000");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json", "--count", "200000");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(200_001, run.Output.Count(static character => character == '\n'));

@@ -7,7 +7,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the import of virtual routers from keepalived.conf and from the supported ucarp file formats and command lines.</summary>
 public sealed class RouterImportTests : IDisposable
 {
-    private const string Keepalived = """
+    private const string KeepalivedConf = """
         ! Configuration File for keepalived
         global_defs { router_id lb1 }
         vrrp_script chk_haproxy {
@@ -38,12 +38,12 @@ public sealed class RouterImportTests : IDisposable
 
         """;
 
-    private static readonly LocalHost Host = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
+    private static readonly LocalHostFacts Host = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
     {
         ReadText = static file => file == "/etc/ends.sh" ? "#!/bin/sh\n# systemctl stop keepalived\nsystemctl restart keepalived\n" : null,
     };
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
@@ -53,8 +53,8 @@ public sealed class RouterImportTests : IDisposable
         return _scratch[name];
     }
 
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithSetup(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Host = Host }, ["config", .. arguments]);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System, Host = Host }, ["config", .. arguments]);
 
     private async Task<string> Import(params string[] arguments)
     {
@@ -67,7 +67,7 @@ public sealed class RouterImportTests : IDisposable
     [Fact]
     public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_probe_and_a_hook()
     {
-        await Import(await WriteFile("keepalived.conf", Keepalived), "--out", _scratch.Folder);
+        await Import(await WriteFile("keepalived.conf", KeepalivedConf), "--out", _scratch.Folder);
         var check = await Run("check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, check.Output + check.Error);
@@ -92,7 +92,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("advert_int 1", "advert_int 0.1", "token: 341ms", "as before")]
     public async Task Import_of_a_single_file_reports_its_assumptions(string replaced, string replacement, string expected, string note)
     {
-        var text = await Import(await WriteFile("keepalived.conf", Keepalived.Replace(replaced, replacement, StringComparison.Ordinal)));
+        var text = await Import(await WriteFile("keepalived.conf", KeepalivedConf.Replace(replaced, replacement, StringComparison.Ordinal)));
 
         Assert.Contains(expected, text, StringComparison.Ordinal);
         Assert.Contains(note, text, StringComparison.Ordinal);
@@ -111,7 +111,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("priority 255\nnopreempt", "priority 100", "[\"lb1\", \"lb2\"], failback: always")]
     public async Task With_both_files_the_VRRP_priorities_determine_preference_and_failback(string first, string second, string expected)
     {
-        var text = await Import(await WriteFile("a.conf", Instance("V", 50, first)), await WriteFile("b.conf", Instance("V", 50, second)));
+        var text = await Import(await WriteFile("a.conf", FormatVrrpInstance("V", 50, first)), await WriteFile("b.conf", FormatVrrpInstance("V", 50, second)));
 
         Assert.Contains($"prefer: {expected}", text, StringComparison.Ordinal);
         Assert.DoesNotContain("priority is unknown", text, StringComparison.Ordinal);
@@ -125,7 +125,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("unicast_peer {\n10.0.0.1\n}", "")]
     public async Task File_is_matched_to_its_node_by_router_id_or_unicast_address(string extraLines, string otherExtraLines)
     {
-        var text = await Import(await WriteFile("a.conf", Instance("V", 50, $"priority 150\n{extraLines}")), await WriteFile("b.conf", Instance("V", 50, "priority 100") + otherExtraLines));
+        var text = await Import(await WriteFile("a.conf", FormatVrrpInstance("V", 50, $"priority 150\n{extraLines}")), await WriteFile("b.conf", FormatVrrpInstance("V", 50, "priority 100") + otherExtraLines));
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"]", text, StringComparison.Ordinal);
     }
@@ -133,7 +133,7 @@ public sealed class RouterImportTests : IDisposable
     [Fact]
     public async Task Interface_is_omitted_if_the_nodes_use_different_interface_names()
     {
-        var text = await Import(await WriteFile("a.conf", Instance("V", 50)), await WriteFile("b.conf", Instance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
+        var text = await Import(await WriteFile("a.conf", FormatVrrpInstance("V", 50)), await WriteFile("b.conf", FormatVrrpInstance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
 
         Assert.Contains("address: \"10.0.0.50/32\", prefer", text, StringComparison.Ordinal);
         Assert.Contains("10.0.0.50: the nodes use different interfaces (eth0 and ens3)", text, StringComparison.Ordinal);
@@ -143,9 +143,9 @@ public sealed class RouterImportTests : IDisposable
     public async Task Both_files_determine_the_preferred_node_and_a_sync_group_is_colocated()
     {
         const string Group = "vrrp_sync_group G { group { VI_1 VI_2 } }\n";
-        var second = Keepalived.Replace("VI_1", "VI_2", StringComparison.Ordinal).Replace("51", "52", StringComparison.Ordinal).Replace("10.0.0.10", "10.0.0.20", StringComparison.Ordinal);
-        var mine = await WriteFile("mine.conf", Group + Keepalived + second);
-        var other = await WriteFile("other.conf", (Group + Keepalived + second).Replace("priority 150", "priority 200", StringComparison.Ordinal).Replace("unicast_src_ip 10.0.0.1", "unicast_src_ip 10.0.0.2", StringComparison.Ordinal));
+        var second = KeepalivedConf.Replace("VI_1", "VI_2", StringComparison.Ordinal).Replace("51", "52", StringComparison.Ordinal).Replace("10.0.0.10", "10.0.0.20", StringComparison.Ordinal);
+        var mine = await WriteFile("mine.conf", Group + KeepalivedConf + second);
+        var other = await WriteFile("other.conf", (Group + KeepalivedConf + second).Replace("priority 150", "priority 200", StringComparison.Ordinal).Replace("unicast_src_ip 10.0.0.1", "unicast_src_ip 10.0.0.2", StringComparison.Ordinal));
 
         var text = await Import(mine, other);
 
@@ -153,7 +153,7 @@ public sealed class RouterImportTests : IDisposable
         Assert.Matches("name: \"VI_2\", type: ip, address: \"10.0.0.200/24\", interface: \"eth1\", with: \"VI_1", text);
     }
 
-    private static string Instance(string name, int routerId, string extraLines = "") =>
+    private static string FormatVrrpInstance(string name, int routerId, string extraLines = "") =>
         $"vrrp_instance {name} {{\ninterface eth0\nvirtual_router_id {routerId}\nvirtual_ipaddress {{ 10.0.0.{routerId} }}\n{extraLines}\n}}\n";
 
     // One instance name is a prefix of another (V1, V10), and the file lists the instances in a different order than the group.
@@ -162,7 +162,7 @@ public sealed class RouterImportTests : IDisposable
     {
         const string Group = "vrrp_sync_group G {\n group {\n V10\n V1\n V3\n }\n notify_master \"/etc/all.sh up\"\n smtp_alert\n}\nvrrp_script chk { script /etc/chk.sh }\n";
 
-        var text = await Import(await WriteFile("keepalived.conf", Group + Instance("V1", 101) + Instance("V2", 102) + Instance("V3", 103, "track_script { chk }") + Instance("V10", 110)));
+        var text = await Import(await WriteFile("keepalived.conf", Group + FormatVrrpInstance("V1", 101) + FormatVrrpInstance("V2", 102) + FormatVrrpInstance("V3", 103, "track_script { chk }") + FormatVrrpInstance("V10", 110)));
 
         Assert.Contains("{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [\"/etc/chk.sh\"], split", text, StringComparison.Ordinal);
         Assert.Contains("{ name: \"V1\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", with: \"V10\"", text, StringComparison.Ordinal);
@@ -211,15 +211,15 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("priority 150,", "priority 150,: not a number from 1 to 255, so priority 100 is used, as in keepalived")]
     [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "fe80::1/64: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP")]
     public async Task Each_line_of_a_VRRP_instance_is_imported_or_reported(string line, string expected) =>
-        Assert.Contains(expected, await Import(await WriteFile("keepalived.conf", Scripts + Instance("V", 50, line))), StringComparison.Ordinal);
+        Assert.Contains(expected, await Import(await WriteFile("keepalived.conf", Scripts + FormatVrrpInstance("V", 50, line))), StringComparison.Ordinal);
 
     [Fact]
     public async Task Includes_and_parameters_are_expanded()
     {
         Directory.CreateDirectory(_scratch["conf.d"]);
-        await WriteFile("conf.d/b.conf", Instance("V2", 102).Replace("eth0", "${CARD}", StringComparison.Ordinal));
+        await WriteFile("conf.d/b.conf", FormatVrrpInstance("V2", 102).Replace("eth0", "${CARD}", StringComparison.Ordinal));
         await WriteFile("conf.d/a.conf", "include ../more.conf\n");
-        await WriteFile("more.conf", Instance("V1", 101));
+        await WriteFile("more.conf", FormatVrrpInstance("V1", 101));
 
         var text = await Import(await WriteFile("keepalived.conf", "$CARD=eth7\ninclude conf.d/*.conf\ninclude none.d/*.conf\n"));
 
@@ -230,9 +230,9 @@ public sealed class RouterImportTests : IDisposable
     [Fact]
     public async Task Settings_found_only_in_the_second_file_are_reported_as_ignored()
     {
-        var other = await WriteFile("other.conf", Instance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + Instance("V2", 102));
+        var other = await WriteFile("other.conf", FormatVrrpInstance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + FormatVrrpInstance("V2", 102));
 
-        var text = await Import(await WriteFile("keepalived.conf", Instance("V1", 101)), other);
+        var text = await Import(await WriteFile("keepalived.conf", FormatVrrpInstance("V1", 101)), other);
 
         Assert.Matches("other.conf 5: notify /etc/b.sh: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
@@ -247,7 +247,7 @@ public sealed class RouterImportTests : IDisposable
     public async Task Virtual_routers_with_the_same_id_but_different_addresses_stay_separate(string address, string name, string otherName)
     {
         static string TwoInstances(string address, string name, int first, int second) =>
-            Instance("V4", 101, $"priority {first}") + Instance(name, 101, $"priority {second}").Replace("10.0.0.101", address, StringComparison.Ordinal);
+            FormatVrrpInstance("V4", 101, $"priority {first}") + FormatVrrpInstance(name, 101, $"priority {second}").Replace("10.0.0.101", address, StringComparison.Ordinal);
 
         var text = await Import(await WriteFile("a.conf", TwoInstances(address, name, 150, 100)), await WriteFile("b.conf", TwoInstances(address, otherName, 100, 150)));
 
@@ -309,7 +309,7 @@ public sealed class RouterImportTests : IDisposable
     [Fact]
     public async Task Missing_nodes_option_is_suggested_with_the_known_names_and_addresses()
     {
-        var run = await Run("import", await WriteFile("keepalived.conf", Keepalived));
+        var run = await Run("import", await WriteFile("keepalived.conf", KeepalivedConf));
 
         Assert.Equal(65, run.ExitCode);
         Assert.Contains("specify them with --nodes lb1=10.0.0.1,NAME2=10.0.0.2", run.Error, StringComparison.Ordinal);

@@ -11,7 +11,7 @@ public sealed class ScriptCompatibilityTests
     {
         var shared = (
             from error in ErrorCatalogue.All
-            from logEvent in DocumentationEntry.Events
+            from logEvent in DocumentationEntry.LogEvents
             where logEvent.Names.Contains(error.Code["MB".Length..])
             select (error, logEvent)).ToList();
 
@@ -19,7 +19,7 @@ public sealed class ScriptCompatibilityTests
         foreach (var (error, logEvent) in shared)
         {
             var number = error.Code["MB".Length..];
-            var json = (await MbrRun.WithDaemons(new FakeConnector(), "explain", number, "--json")).Json;
+            var json = (await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "explain", number, "--json")).Json;
 
             Assert.Equal(
                 [
@@ -34,8 +34,8 @@ public sealed class ScriptCompatibilityTests
     [Fact]
     public async Task Doctor_reports_an_exclusive_resource_without_fencing_but_does_not_count_it_as_a_warning()
     {
-        using var scratch = new Scratch();
-        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", scratch["web.key"]);
+        using var scratch = new ScratchDirectory();
+        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", scratch["web.key"]);
         await File.WriteAllTextAsync(scratch["m.yaml"], """
             cluster: web
             key_file: web.key
@@ -46,10 +46,10 @@ public sealed class ScriptCompatibilityTests
               - { name: n3, id: 3, links: ["127.0.0.3:5999"] }
             resources: [{ name: db, type: process, command: [/bin/sleep, "1000"], exclusive: true }]
             """);
-        var daemon = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? SourceTree.Daemon;
+        var daemon = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? SourceTree.DaemonLauncher;
         var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System };
 
-        var run = await MbrRun.WithSetup(
+        var run = await MbrRun.RunWithSetupAsync(
             setup, "doctor", "--config", scratch["m.yaml"], "--state-dir", scratch["state"], "--node", "n1", "--json");
 
         Assert.Equal(("ok", "warning"), (StateOf("resources[0].exclusive"), StateOf("api.page")));

@@ -9,21 +9,21 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests <c>mbr</c> over a real Unix socket and real gRPC. Each kind of connection failure must have its own error code.</summary>
 public sealed class ServerTests : IDisposable
 {
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
     private string Socket => _scratch["api.sock"];
 
     private Task<MbrRun> Run(params string[] arguments) =>
-        MbrRun.WithSetup(new MbrSetup(new DaemonConnector(static _ => null)), [.. arguments, "--socket", Socket, .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "30s"]]);
+        MbrRun.RunWithSetupAsync(new MbrSetup(new DaemonConnector(static _ => null)), [.. arguments, "--socket", Socket, .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "30s"]]);
 
     private Task<GrpcServer> Serve(FakeDaemon daemon) => daemon.ServeAsync(new GrpcServerSettings { SocketPath = Socket });
 
     [Fact]
     public async Task Status_is_read_over_a_Unix_socket()
     {
-        await using var server = await Serve(new FakeDaemon { Status = Clusters.Healthy() });
+        await using var server = await Serve(new FakeDaemon { Status = SampleClusterStatuses.Healthy() });
 
         var run = await Run("status", "--json");
 
@@ -35,10 +35,10 @@ public sealed class ServerTests : IDisposable
     [Fact]
     public async Task Socket_path_may_be_relative_to_the_working_directory()
     {
-        await using var server = await Serve(new FakeDaemon { Status = Clusters.Healthy() });
+        await using var server = await Serve(new FakeDaemon { Status = SampleClusterStatuses.Healthy() });
         var relative = Path.GetRelativePath(Environment.CurrentDirectory, Socket);
 
-        var run = await MbrRun.WithDaemons(new DaemonConnector(static _ => null), "status", "--socket", relative, "--timeout", "30s");
+        var run = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static _ => null), "status", "--socket", relative, "--timeout", "30s");
 
         Assert.Equal(("", 0), (run.Error, run.ExitCode));
     }
@@ -47,7 +47,7 @@ public sealed class ServerTests : IDisposable
     public async Task Ring_messages_and_receipts_arrive_over_a_Unix_socket()
     {
         var message = new RingEvent { Message = new RingMessage { RingId = "r", Boot = "b", Seq = 1, Sender = 1 } };
-        await using var server = await Serve(new FakeDaemon { Stream = { new SubscribeResponse { Events = { new RingEvent { View = Clusters.View(1, [1]) }, message, message } } } });
+        await using var server = await Serve(new FakeDaemon { SubscribeResponses = { new SubscribeResponse { Events = { new RingEvent { View = SampleClusterStatuses.CreateView(1, [1]) }, message, message } } } });
 
         var send = await Run("ring", "send", "--json", "--count", "1000");
         var tail = await Run("ring", "tail", "--json", "--count", "2");
@@ -79,7 +79,7 @@ public sealed class ServerTests : IDisposable
         await File.WriteAllTextAsync(Socket, "");
 
         await AssertStatusFails(3, "MB1204", "a regular file");
-        var run = await MbrRun.WithSetup(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
         Assert.Contains("a directory", run.Error, StringComparison.Ordinal);
     }
 
@@ -112,7 +112,7 @@ public sealed class ServerTests : IDisposable
     [Fact]
     public async Task Socket_path_that_is_too_long_fails_with_MB1006()
     {
-        var run = await MbrRun.WithSetup(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", "/" + new string('x', 108));
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", "/" + new string('x', 108));
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("MB1006", run.Error, StringComparison.Ordinal);
@@ -123,7 +123,7 @@ public sealed class ServerTests : IDisposable
     {
         using var listener = Listen();
 
-        var run = await MbrRun.WithSetup(
+        var run = await MbrRun.RunWithSetupAsync(
             new MbrSetup(new DaemonConnector(static name => name == "MBR_DAEMON_UID" ? "alice" : null)), "status", "--socket", Socket);
 
         Assert.Equal(64, run.ExitCode);
@@ -142,7 +142,7 @@ public sealed class ServerTests : IDisposable
     [InlineData(StatusCode.DeadlineExceeded, 6, "MB1206")]
     public async Task Each_gRPC_status_maps_to_an_error_code_and_an_exit_code(StatusCode status, int exitCode, string code)
     {
-        await using var server = await Serve(new FakeDaemon { Failure = FakeDaemon.Error(status, "because of the test") });
+        await using var server = await Serve(new FakeDaemon { ErrorForAllCalls = FakeDaemon.CreateRpcError(status, "because of the test") });
 
         foreach (var command in (string[])["status", "ring tail", "watch", "ring send --count 1", "group send g --count 1"])
         {

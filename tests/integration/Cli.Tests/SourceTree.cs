@@ -7,10 +7,10 @@ internal static class SourceTree
     public static string Root { get; } = FindRoot();
 
     /// <summary>The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.</summary>
-    public static string Daemon { get; } = Path.Combine(Root, "membershipd");
+    public static string DaemonLauncher { get; } = Path.Combine(Root, "membershipd");
 
     /// <summary>The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer.</summary>
-    public static string Mbr { get; } = Path.Combine(Root, "mbr");
+    public static string MbrLauncher { get; } = Path.Combine(Root, "mbr");
 
     private static string FindRoot()
     {

@@ -9,12 +9,12 @@ namespace Membership.Cli.Tests;
 public sealed class StatusScreenTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
-        MbrRun.WithSetup(new MbrSetup(FakeConnector.To(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
+        MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
 
     [Fact]
     public async Task Healthy_status_shows_a_headline_and_one_row_per_node()
     {
-        var run = await Run(Clusters.Healthy(), Terminal.Plain, "status");
+        var run = await Run(SampleClusterStatuses.Healthy(), Terminal.Plain, "status");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("""
@@ -34,7 +34,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Degraded_status_shows_the_problems_and_the_next_steps()
     {
-        var run = await Run(Clusters.Degraded(), Terminal.Plain);
+        var run = await Run(SampleClusterStatuses.Degraded(), Terminal.Plain);
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("""
@@ -58,7 +58,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Status_in_a_minority_partition_exits_2_and_reports_no_quorum()
     {
-        var run = await Run(Clusters.NoQuorum(), Terminal.Plain, "status");
+        var run = await Run(SampleClusterStatuses.NoQuorum(), Terminal.Plain, "status");
 
         Assert.Equal(2, run.ExitCode);
         Assert.Equal("""
@@ -82,7 +82,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Link_matrix_shows_one_way_links_and_which_node_cannot_receive()
     {
-        var run = await Run(Clusters.OneWay(), Terminal.Plain, "link", "matrix");
+        var run = await Run(SampleClusterStatuses.OneWayLinkFailure(), Terminal.Plain, "link", "matrix");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("""
@@ -99,7 +99,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Narrow_terminal_drops_the_rightmost_columns_and_headline_parts()
     {
-        var run = await Run(Clusters.Healthy(), Terminal.Plain with { Width = 50 }, "status");
+        var run = await Run(SampleClusterStatuses.Healthy(), Terminal.Plain with { Width = 50 }, "status");
 
         Assert.All(run.Output.Split('\n'), static line => Assert.True(line.Length <= 50, line));
         Assert.StartsWith(" web  ● HEALTHY   quorate 5/5 votes (need 3)\n", run.Output, StringComparison.Ordinal);
@@ -114,8 +114,8 @@ public sealed class StatusScreenTests
     [InlineData(40, true)]
     public async Task Lines_wrap_to_the_terminal_width_without_splitting_words(int width, bool hasColour)
     {
-        var unwrapped = await Run(Clusters.NoQuorum(), Terminal.Plain, "status");
-        var run = await Run(Clusters.NoQuorum(), Terminal.Plain with { Width = width, HasColour = hasColour }, "status");
+        var unwrapped = await Run(SampleClusterStatuses.NoQuorum(), Terminal.Plain, "status");
+        var run = await Run(SampleClusterStatuses.NoQuorum(), Terminal.Plain with { Width = width, HasColour = hasColour }, "status");
 
         var lines = Regex.Replace(run.Output, "\e\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= width && line == line.TrimEnd(), $"\"{line}\""));
@@ -128,12 +128,12 @@ public sealed class StatusScreenTests
     {
         var terminal = Terminal.Plain with { Width = 20, Height = 6 };
         var (screen, footer) = (new Screen(terminal), new Screen(terminal));
-        footer.AddLine(new Span("foot"));
-        screen.AddLine(new Span("head"));
-        screen.AddMostRecent(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<Span>)[new Span($" {number} happened just now, or so")]), footer.Height);
+        footer.AddLine(new StyledSpan("foot"));
+        screen.AddLine(new StyledSpan("head"));
+        screen.AddMostRecentLines(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<StyledSpan>)[new StyledSpan($" {number} happened just now, or so")]), footer.Height);
         screen.Append(footer);
         var shortScreen = new Screen(terminal with { Height = 2 });
-        foreach (var line in (string[])["one", "two", "three"]) shortScreen.AddLine(new Span(line));
+        foreach (var line in (string[])["one", "two", "three"]) shortScreen.AddLine(new StyledSpan(line));
         shortScreen.Append(footer);
 
         Assert.Equal("head\n 8 happened just\n now, or so\n 9 happened just\n now, or so\nfoot\n", screen.ToString().Replace("\n   ", "\n ", StringComparison.Ordinal));
@@ -143,8 +143,8 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task A_terminal_without_unicode_gets_ascii_only()
     {
-        var run = await Run(Clusters.NoQuorum(), Terminal.Plain with { HasUnicode = false }, "status");
-        var matrix = await Run(Clusters.OneWay(), Terminal.Plain with { HasUnicode = false }, "link", "matrix");
+        var run = await Run(SampleClusterStatuses.NoQuorum(), Terminal.Plain with { HasUnicode = false }, "status");
+        var matrix = await Run(SampleClusterStatuses.OneWayLinkFailure(), Terminal.Plain with { HasUnicode = false }, "link", "matrix");
 
         Assert.All(run.Output + matrix.Output, static character => Assert.True(char.IsAscii(character)));
         Assert.Contains("x12s", matrix.Output, StringComparison.Ordinal);
@@ -153,8 +153,8 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Colour_does_not_change_the_text()
     {
-        var plain = await Run(Clusters.Degraded(), Terminal.Plain, "status");
-        var coloured = await Run(Clusters.Degraded(), Terminal.Plain with { HasColour = true }, "status");
+        var plain = await Run(SampleClusterStatuses.Degraded(), Terminal.Plain, "status");
+        var coloured = await Run(SampleClusterStatuses.Degraded(), Terminal.Plain with { HasColour = true }, "status");
 
         Assert.Contains("\e[", coloured.Output, StringComparison.Ordinal);
         var stripped = Regex.Replace(coloured.Output, "\e\\[[0-9;]*m", "");
@@ -164,8 +164,8 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Colours_have_enough_contrast_on_white_and_black_backgrounds()
     {
-        var run = await Run(Clusters.Degraded(), Terminal.Plain with { HasColour = true }, "status");
-        var minority = await Run(Clusters.NoQuorum(), Terminal.Plain with { HasColour = true }, "status");
+        var run = await Run(SampleClusterStatuses.Degraded(), Terminal.Plain with { HasColour = true }, "status");
+        var minority = await Run(SampleClusterStatuses.NoQuorum(), Terminal.Plain with { HasColour = true }, "status");
 
         var colours = Regex.Matches(run.Output + minority.Output, @"38;5;(\d+)").Select(static match => int.Parse(match.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)).Distinct().ToList();
         Assert.Equal(3, colours.Count);
@@ -191,7 +191,7 @@ public sealed class StatusScreenTests
     {
         var terminal = Terminal.Create(redirected, 80, name => name switch { "TERM" => term, "NO_COLOR" => noColor, "LANG" => "C.UTF-8", _ => null });
 
-        Assert.Equal(live, terminal.IsLive);
+        Assert.Equal(live, terminal.SupportsRedraw);
         Assert.Equal(colour, terminal.HasColour);
         Assert.True(terminal.HasUnicode);
     }
@@ -204,7 +204,7 @@ public sealed class StatusScreenTests
     [InlineData("knötchen", "knötchen")]
     public async Task Control_characters_in_names_are_escaped(string name, string shown)
     {
-        var status = Clusters.NoQuorum();
+        var status = SampleClusterStatuses.NoQuorum();
         status.Cluster = name;
         status.Nodes[0].Name = name;
         status.Nodes[0].Version = name;
@@ -224,7 +224,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Wide_characters_keep_the_columns_aligned()
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.Nodes[0].Name = "日本";
 
         var run = await Run(status, Terminal.Plain, "node", "list");
@@ -236,7 +236,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Fault_injection_is_shown_once_even_if_the_cluster_is_healthy()
     {
-        var status = Clusters.Healthy();
+        var status = SampleClusterStatuses.Healthy();
         status.FaultInjection = true;
 
         var run = await Run(status, Terminal.Plain, "status");
@@ -251,7 +251,7 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Each_cluster_state_has_its_own_symbol_in_Unicode_and_ASCII()
     {
-        GetStatusResponse[] states = [Clusters.Healthy(), Clusters.Degraded(), Clusters.NoQuorum()];
+        GetStatusResponse[] states = [SampleClusterStatuses.Healthy(), SampleClusterStatuses.Degraded(), SampleClusterStatuses.NoQuorum()];
 
         var unicode = await Task.WhenAll(states.Select(static state => Run(state, Terminal.Plain, "status")));
         var ascii = await Task.WhenAll(states.Select(static state => Run(state, Terminal.Plain with { HasUnicode = false }, "status")));
@@ -266,7 +266,7 @@ public sealed class StatusScreenTests
         var silent = new FakeDaemon(); // Accepts the connection immediately and never responds.
         var started = System.Diagnostics.Stopwatch.StartNew();
 
-        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.True(started.ElapsedMilliseconds >= 150);   // The command waited for its timeout and then returned.
@@ -276,12 +276,12 @@ public sealed class StatusScreenTests
     public async Task Status_watch_lists_the_latest_views_and_quorum_changes_below_the_status()
     {
         using var interrupt = new CancellationTokenSource();
-        var daemon = new FakeDaemon { Status = Clusters.Healthy() };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
         for (ulong revision = 1; revision <= 12; revision++)
-            daemon.Views.Add(Clusters.View(revision, [1, 2]));
+            daemon.ViewsToStream.Add(SampleClusterStatuses.CreateView(revision, [1, 2]));
         daemon.QuorumStates.Add(new Quorum { Quorate = true, Votes = 5, VotesNeeded = 3, VotesExpected = 5, Reason = "all\e[2J", Revision = 1 });
         using var output = new LockedStream();
-        var host = new CliHost(Stream.Null, output, Stream.Null) { Connector = FakeConnector.To(daemon), Time = new StoppedClock() };
+        var host = new CliHost(Stream.Null, output, Stream.Null) { Connector = FakeConnector.ForDaemon(daemon), Time = new StoppedClock() };
         var run = Mbr.RunAsync(["status", "--watch"], host, interrupt.Token);
         await output.WaitForTextAsync("view 53 ", "quorum QUORATE 5/5");
         await interrupt.CancelAsync();
@@ -296,9 +296,9 @@ public sealed class StatusScreenTests
     [Fact]
     public async Task Status_watch_works_without_a_quorum_stream_and_fails_when_the_view_stream_ends()
     {
-        var daemon = new FakeDaemon { Status = Clusters.Healthy(), Views = { Clusters.View(1, [1, 2]), Clusters.View(2, [1]) }, StreamsEnd = true };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]), SampleClusterStatuses.CreateView(2, [1]) }, EndsStreamsAfterLastItem = true };
 
-        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "status", "--watch", "--json");
+        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "status", "--watch", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Equal(2, run.JsonLines.Count);

@@ -96,11 +96,11 @@ public sealed class TimeArgumentTests
     public async Task History_range_never_ends_before_it_starts()
     {
         List<GetHistoryRequest> requests = [];
-        var daemon = new FakeDaemon { Status = Clusters.Healthy(), History = RecordRequest };
-        var setup = new MbrSetup(FakeConnector.To(daemon)) { Time = new BerlinClock(Noon) };
+        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), OnGetHistory = RecordRequest };
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { Time = new BerlinClock(Noon) };
 
-        var open = await MbrRun.WithSetup(setup, "history", "--since", "11:00", "--until", "13:00");
-        var reversed = await MbrRun.WithSetup(setup, "history", "--since", "1h", "--until", "2h");
+        var open = await MbrRun.RunWithSetupAsync(setup, "history", "--since", "11:00", "--until", "13:00");
+        var reversed = await MbrRun.RunWithSetupAsync(setup, "history", "--since", "1h", "--until", "2h");
 
         Assert.Equal((ExitCode.Ok, ExitCode.Usage), (open.ExitCode, reversed.ExitCode));
         var range = Assert.Single(requests);

@@ -23,15 +23,15 @@ public sealed class UcarpImportTests : IDisposable
 
         """;
 
-    private readonly Scratch _scratch = new();
+    private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
 
     private async Task<MbrRun> Run(string text, string? script = null)
     {
         await File.WriteAllTextAsync(_scratch["old"], text);
-        var host = new LocalHost("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
-        return await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+        var host = new LocalHostFacts("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
+        return await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
     }
 
     [Theory]
@@ -90,9 +90,9 @@ public sealed class UcarpImportTests : IDisposable
     public async Task Prefix_length_and_interface_come_from_the_host_that_holds_the_virtual_IP()
     {
         await File.WriteAllTextAsync(_scratch["old"], Command);
-        var host = new LocalHost("gate1", [new LocalAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
+        var host = new LocalHostFacts("gate1", [new LocalAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
 
-        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
 
         Assert.Contains("address: \"10.0.0.100/29\", interface: \"eth0.7\"", run.Output, StringComparison.Ordinal);
     }

@@ -50,7 +50,7 @@ public sealed class DaemonErrorCodeTests
     public async Task Subscribing_at_an_unavailable_position_throws_with_the_resume_position(string errorCode, string metadataKey, string value, ulong resume)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.Failure = RichError.Of(StatusCode.OutOfRange, errorCode, "not there", (metadataKey, value)).ToException();
+        daemon.MembershipFake.Failure = RichError.Of(StatusCode.OutOfRange, errorCode, "not there", (metadataKey, value)).ToException();
         await using var client = daemon.CreateClient();
         await using var batches = client.SubscribeAsync(new SubscribeOptions { AfterPosition = 500 }).GetAsyncEnumerator();
 
@@ -64,7 +64,7 @@ public sealed class DaemonErrorCodeTests
     public async Task Rejected_join_carries_its_error_code()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.ClosedGroup = "closed";
+        daemon.Groups.GroupThatRejectsJoins = "closed";
         await using var client = daemon.CreateClient();
 
         var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("closed").WaitAsync(TestTimeout));
@@ -85,7 +85,7 @@ public sealed class DaemonErrorCodeTests
     private static async Task<MembershipException> GetStatusFailureAsync(RpcException failure)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.Failure = failure;
+        daemon.MembershipFake.Failure = failure;
         await using var client = daemon.CreateClient();
         return await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync().WaitAsync(TestTimeout));
     }

@@ -12,7 +12,7 @@ public sealed class EndpointTests
     public void Commas_separate_endpoints_but_are_allowed_inside_a_socket_path(string text, int count)
     {
         var endpoint = Endpoint.Parse(text);
-        Assert.Equal(count, endpoint is Endpoint.Multiple multiple ? multiple.All.Count : 1);
+        Assert.Equal(count, endpoint is Endpoint.EndpointList multiple ? multiple.All.Count : 1);
     }
 
     [Theory]

@@ -11,18 +11,18 @@ internal sealed class FakeDaemon : IAsyncDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("client-").FullName;
     private GrpcServer? _server;
 
-    public FakeMembershipService Service { get; private set; } = new("00000000000000a1");
+    public FakeMembershipService MembershipFake { get; private set; } = new("00000000000000a1");
 
-    public FakeQuorum Quorum { get; private set; } = new("00000000000000a1");
+    public FakeQuorumService Quorum { get; private set; } = new("00000000000000a1");
 
-    public FakeGroups Groups { get; private set; } = new("00000000000000a1");
+    public FakeGroupService Groups { get; private set; } = new("00000000000000a1");
 
-    public FakeResources Resources { get; } = new();
+    public FakeResourceService Resources { get; } = new();
 
-    public FakeLocks Locks { get; } = new();
+    public FakeLockService Locks { get; } = new();
 
     /// <summary>If false, the daemon omits the resource service from its next start on, like a release that predates resources.</summary>
-    public bool WithResources { get; set; } = true;
+    public bool HasResourceService { get; set; } = true;
 
     public string SocketPath => Path.Combine(_directory, "api.sock");
 
@@ -45,11 +45,11 @@ internal sealed class FakeDaemon : IAsyncDisposable
         _server = await GrpcServer.StartAsync(
             new GrpcServerSettings { SocketPath = SocketPath, Options = options }, endpoints =>
             {
-                endpoints.MapGrpcService(Service);
+                endpoints.MapGrpcService(MembershipFake);
                 endpoints.MapGrpcService(Quorum);
                 endpoints.MapGrpcService(Groups);
                 endpoints.MapGrpcService(Locks);
-                if (WithResources) endpoints.MapGrpcService(Resources);
+                if (HasResourceService) endpoints.MapGrpcService(Resources);
             }, CancellationToken.None);
     }
 
@@ -69,9 +69,9 @@ internal sealed class FakeDaemon : IAsyncDisposable
     public async Task RestartAsNewIncarnationAsync(string incarnationId)
     {
         await StopAsync();
-        Service = new FakeMembershipService(incarnationId);
-        Quorum = new FakeQuorum(incarnationId);
-        Groups = new FakeGroups(incarnationId);
+        MembershipFake = new FakeMembershipService(incarnationId);
+        Quorum = new FakeQuorumService(incarnationId);
+        Groups = new FakeGroupService(incarnationId);
         await ListenAsync();
     }
 
@@ -98,23 +98,23 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
     private ulong _counter;
 
     /// <summary>The number of receipts after which a multicast stream fails. If null, the stream never fails.</summary>
-    public int? FailMulticastAfter { get; set; }
+    public int? ReceiptsBeforeStreamFailure { get; set; }
 
     /// <summary>The payload text of messages that the service rejects.</summary>
     public string? RejectedPayload { get; set; }
 
     /// <summary>If set, the service withholds receipts until this task completes.</summary>
-    public TaskCompletionSource? HoldReceipts { get; set; }
+    public TaskCompletionSource? ReceiptGate { get; set; }
 
     /// <summary>The last log position that the service treats as overwritten.</summary>
-    public ulong OverwrittenUpTo { get; set; }
+    public ulong LastOverwrittenPosition { get; set; }
 
     /// <summary>If true, a resumed stream repeats an event that the client has already received.</summary>
     public bool SendsDuplicates { get; set; }
 
-    public int MulticastRequests { get; private set; }
+    public int MulticastRequestCount { get; private set; }
 
-    public int MulticastMessages { get; private set; }
+    public int MulticastMessageCount { get; private set; }
 
     public List<WatchViewsRequest> WatchRequests { get; } = [];
 
@@ -186,9 +186,9 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
             lock (_gate)
             {
                 changed = _changed.Task;
-                if (next < OverwrittenUpTo && request.AfterPosition > 0)
+                if (next < LastOverwrittenPosition && request.AfterPosition > 0)
                 {
-                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = OverwrittenUpTo, Reason = "the client read too slowly" } });
+                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = LastOverwrittenPosition, Reason = "the client read too slowly" } });
                 }
                 else
                 {
@@ -208,17 +208,17 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
         int receiptCount = 0;
         await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
         {
-            MulticastRequests++;
-            MulticastMessages += request.Payloads.Count;
-            if (HoldReceipts is { } hold) await hold.Task.WaitAsync(context.CancellationToken);
+            MulticastRequestCount++;
+            MulticastMessageCount += request.Payloads.Count;
+            if (ReceiptGate is { } hold) await hold.Task.WaitAsync(context.CancellationToken);
             var response = new MulticastResponse();
             foreach (var payload in request.Payloads)
             {
-                if (receiptCount++ == FailMulticastAfter) break;
+                if (receiptCount++ == ReceiptsBeforeStreamFailure) break;
                 response.Receipts.Add(CreateReceipt(payload));
             }
             await responseStream.WriteAsync(response);
-            if (receiptCount > FailMulticastAfter) throw new RpcException(new Status(StatusCode.Unavailable, "the ring thread stopped"));
+            if (receiptCount > ReceiptsBeforeStreamFailure) throw new RpcException(new Status(StatusCode.Unavailable, "the ring thread stopped"));
         }
     }
 

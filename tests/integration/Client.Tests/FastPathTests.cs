@@ -14,7 +14,7 @@ public sealed class FastPathTests
     {
         await using var cluster = new LoopbackCluster(1);
         await cluster.StartAllAsync();
-        await using var client = Client(cluster);
+        await using var client = CreateClient(cluster);
         await using var first = await client.JoinAsync("first");
         await using var second = await client.JoinAsync("second");
         var nonBlocking = ReplyAsync(second, "2", blocks: false);
@@ -36,7 +36,7 @@ public sealed class FastPathTests
     {
         await using var cluster = new LoopbackCluster(1);
         await cluster.StartAllAsync();
-        await using var client = Client(cluster);
+        await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");
         var random = new Random(1);
         int[] sizes = [.. Enumerable.Range(0, 140), .. Enumerable.Range(16_320, 70), 70_000, 1, 300_000, 900_000, 400_000, 2, 200_000, 200_000, 3];
@@ -55,7 +55,7 @@ public sealed class FastPathTests
         const int Count = 3000, InFlight = 100;
         await using var cluster = new LoopbackCluster(1);
         await cluster.StartAllAsync();
-        await using var client = Client(cluster);
+        await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");
         using var stop = new CancellationTokenSource(TestTimeout);
         List<Task> receipts = [];
@@ -81,8 +81,8 @@ public sealed class FastPathTests
     {
         await using var cluster = new LoopbackCluster(1);
         await cluster.StartAllAsync();
-        File.Delete($"{cluster.Socket(1)}.lane");
-        await using var client = Client(cluster);
+        File.Delete($"{cluster.GetSocketPath(1)}.lane");
+        await using var client = CreateClient(cluster);
 
         await using var group = await client.JoinAsync("g");
         var receipt = await group.SendAsync("hello"u8.ToArray()).WaitAsync(TestTimeout);
@@ -95,7 +95,7 @@ public sealed class FastPathTests
     {
         await using var cluster = new LoopbackCluster(1);
         await cluster.StartAllAsync();
-        await using var client = Client(cluster);
+        await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");
         await using var updates = group.ReadAllAsync().GetAsyncEnumerator();
         Assert.True(await updates.MoveNextAsync());
@@ -110,7 +110,7 @@ public sealed class FastPathTests
         Assert.True(Assert.IsType<GroupUpdate.MembersChanged>(updates.Current).IsOwnJoin);
     }
 
-    private static MembershipClient Client(LoopbackCluster cluster) => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(1), ConnectFor = TestTimeout, ReconnectFor = TestTimeout });
+    private static MembershipClient CreateClient(LoopbackCluster cluster) => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(1), ConnectFor = TestTimeout, ReconnectFor = TestTimeout });
 
     // Replies to twenty requests. Each reply's receipt is awaited either by blocking the thread, as synchronous code would, or asynchronously.
     private static async Task<int> ReplyAsync(ProcessGroup group, string reply, bool blocks)

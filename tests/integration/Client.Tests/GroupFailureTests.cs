@@ -58,7 +58,7 @@ public sealed class GroupFailureTests
     public async Task After_a_lost_connection_an_in_flight_send_is_indeterminate_and_a_queued_send_is_not()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.HoldSends = new TaskCompletionSource();
+        daemon.Groups.SendGate = new TaskCompletionSource();
         await using var client = daemon.CreateClient(options => options with { GroupOutstandingMax = 1 });
         await using var group = await client.JoinAsync("orders");
         var written = group.SendAsync(Bytes("written"));
@@ -127,7 +127,7 @@ public sealed class GroupFailureTests
     public async Task Send_to_an_unresponsive_daemon_times_out_with_an_indeterminate_outcome()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.HoldSends = new TaskCompletionSource();
+        daemon.Groups.SendGate = new TaskCompletionSource();
         await using var client = daemon.CreateClient(options => options with { SendTimeout = TimeSpan.FromMilliseconds(300), CallTimeout = TimeSpan.FromMilliseconds(500) });
         await using var group = await client.JoinAsync("orders");
 
@@ -140,7 +140,7 @@ public sealed class GroupFailureTests
     public async Task Cancelled_send_that_was_still_queued_is_never_delivered()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.HoldSends = new TaskCompletionSource();
+        daemon.Groups.SendGate = new TaskCompletionSource();
         await using var client = daemon.CreateClient(options => options with { GroupOutstandingMax = 1 });
         await using var group = await client.JoinAsync("orders");
         var first = group.SendAsync(Bytes("first"));
@@ -150,7 +150,7 @@ public sealed class GroupFailureTests
 
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second.WaitAsync(TestTimeout));
-        daemon.Groups.HoldSends.SetResult();
+        daemon.Groups.SendGate.SetResult();
         await Task.WhenAll(first, third).WaitAsync(TestTimeout);
 
         Assert.Equal(["+1 =1", "first", "third"], (await GroupUpdateReader.ReadAsync(group, 3, TestTimeout)).Select(GroupUpdateReader.Describe));
@@ -198,7 +198,7 @@ public sealed class GroupFailureTests
 
         Assert.Equal(MembershipReason.Internal, refused.Reason);
         Assert.Contains("ConnectionChanged threw: the callback broke", refused.Message, StringComparison.Ordinal);
-        Assert.Equal(1, daemon.Groups.SessionsOpened);
+        Assert.Equal(1, daemon.Groups.OpenedSessionCount);
     }
 
     [Fact]
@@ -241,12 +241,12 @@ public sealed class GroupFailureTests
         using var limit = new CancellationTokenSource(TestTimeout);
         await foreach (var update in reading.ReadAllAsync(limit.Token))
         {
-            if (seen.Count == 0) Assert.Equal(2, daemon.Groups.SessionsOpened);   // The client has not reconnected yet.
+            if (seen.Count == 0) Assert.Equal(2, daemon.Groups.OpenedSessionCount);   // The client has not reconnected yet.
             seen.Add(update);
             if (seen.Count > 3 && update is GroupUpdate.MembersChanged) break;
         }
 
-        Assert.Equal(3, daemon.Groups.SessionsOpened);
+        Assert.Equal(3, daemon.Groups.OpenedSessionCount);
         Assert.Equal("interrupted CutOff", GroupUpdateReader.Describe(seen[^2]));
         Assert.Equal("+1 =1", GroupUpdateReader.Describe(seen[^1]));
     }
@@ -258,12 +258,12 @@ public sealed class GroupFailureTests
         await using var client = daemon.CreateClient();
         var group = await client.JoinAsync("orders");
         await daemon.StopAsync();
-        daemon.Groups.HoldJoins = new TaskCompletionSource();
+        daemon.Groups.JoinGate = new TaskCompletionSource();
         await daemon.ListenAsync();
-        await EventuallyAsync(() => daemon.Groups.JoinsWaiting == 1);
+        await EventuallyAsync(() => daemon.Groups.WaitingJoinCount == 1);
 
         var leaving = group.DisposeAsync().AsTask();
-        daemon.Groups.HoldJoins.SetResult();
+        daemon.Groups.JoinGate.SetResult();
         await leaving.WaitAsync(TestTimeout);
 
         await EventuallyAsync(() => daemon.Groups.CountMembers("orders") == 0);

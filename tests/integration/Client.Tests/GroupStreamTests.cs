@@ -28,7 +28,7 @@ public sealed class GroupStreamTests
 
         Assert.Equal(Enumerable.Range(0, count).Select(number => number.ToString(CultureInfo.InvariantCulture)), seen.Select(message => message.Text));
         Assert.Equal(completedReceipts.Select(receipt => receipt.Position), seen.Select(message => message.Position));
-        Assert.True(daemon.Groups.SendRequests < count / 2, $"{daemon.Groups.SendRequests} requests for {count} messages");
+        Assert.True(daemon.Groups.SendRequestCount < count / 2, $"{daemon.Groups.SendRequestCount} requests for {count} messages");
     }
 
     [Fact]
@@ -51,16 +51,16 @@ public sealed class GroupStreamTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Groups.SendWindow = 2;
-        daemon.Groups.HoldSends = new TaskCompletionSource();
+        daemon.Groups.SendGate = new TaskCompletionSource();
         await using var client = daemon.CreateClient();
         await using var group = await client.JoinAsync("orders");
 
         var sends = Enumerable.Range(0, 5).Select(_ => group.SendAsync(new byte[1])).ToArray();
         Assert.Equal(2, client.OutstandingGroupMessages);
-        daemon.Groups.HoldSends.SetResult();
+        daemon.Groups.SendGate.SetResult();
 
         await Task.WhenAll(sends).WaitAsync(TestTimeout);
-        Assert.Equal(5, daemon.Groups.Messages);
+        Assert.Equal(5, daemon.Groups.MessageCount);
     }
 
     [Fact]

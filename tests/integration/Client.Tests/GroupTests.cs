@@ -81,7 +81,7 @@ public sealed class GroupTests
 
         await Task.WhenAll(groups.Select(group => group.SendAsync(Bytes(group.Name)))).WaitAsync(TestTimeout);
 
-        Assert.Equal(1, daemon.Groups.SessionsOpened);
+        Assert.Equal(1, daemon.Groups.OpenedSessionCount);
         foreach (var group in groups) Assert.Equal(["+1 =1", group.Name], (await ReadAsync(group, 2)).Select(Describe));
         Assert.Equal(groups.Select(group => group.Name), (await client.ListGroupsAsync()).Select(group => group.Name));
     }
@@ -105,7 +105,7 @@ public sealed class GroupTests
     public async Task Rejected_join_throws_a_typed_exception_and_other_groups_are_unaffected()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.ClosedGroup = "closed";
+        daemon.Groups.GroupThatRejectsJoins = "closed";
         await using var client = daemon.CreateClient();
         await using var open = await client.JoinAsync("open");
 

@@ -6,17 +6,17 @@ namespace Membership.Client.Tests;
 /// <summary>Tests how a group update reads when it is written to the console or to a log.</summary>
 public sealed class GroupUpdateTests
 {
-    private static readonly Member One = new(1, 77, 3);
-    private static readonly Member Two = new(2, 78, 1);
+    private static readonly Member FirstMember = new(1, 77, 3);
+    private static readonly Member SecondMember = new(2, 78, 1);
 
     [Fact]
     public void ToString_describes_each_kind_of_group_update()
     {
         GroupUpdate[] updates =
         [
-            new GroupUpdate.MembersChanged([One, Two], [Two], [], GroupReason.Join, One, "1.2a.9f3c51d0", 42, 7),
-            new GroupUpdate.MembersChanged([One], [], [Two], GroupReason.NodeDown, One, "1.2b.9f3c51d0", 43, 8),
-            new GroupUpdate.Message(One, "hello"u8.ToArray(), default, DeliveryLevel.Agreed, 1, 42, 0),
+            new GroupUpdate.MembersChanged([FirstMember, SecondMember], [SecondMember], [], GroupReason.Join, FirstMember, "1.2a.9f3c51d0", 42, 7),
+            new GroupUpdate.MembersChanged([FirstMember], [], [SecondMember], GroupReason.NodeDown, FirstMember, "1.2b.9f3c51d0", 43, 8),
+            new GroupUpdate.Message(FirstMember, "hello"u8.ToArray(), default, DeliveryLevel.Agreed, 1, 42, 0),
             new GroupUpdate.Interrupted(new MembershipException(MembershipReason.Unavailable, "Groups: the daemon ended the session.")),
         ];
 

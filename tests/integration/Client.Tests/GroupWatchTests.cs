@@ -70,7 +70,7 @@ public sealed class GroupWatchTests
 
         await daemon.StopAsync();
         for (int number = 0; number < 9; number++) daemon.Groups.Deliver($"{number}");
-        daemon.Groups.OverwrittenUpTo = 7;
+        daemon.Groups.LastOverwrittenPosition = 7;
         await daemon.ListenAsync();
         var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 

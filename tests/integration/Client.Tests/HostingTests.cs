@@ -66,18 +66,18 @@ public sealed class HostingTests
     {
         var time = new SteppedClock();
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Publish(true, 3);
+        daemon.Quorum.PublishQuorumState(true, 3);
         await using var provider = CreateServices(daemon, time).BuildServiceProvider();
 
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await CheckAsync(provider));
-        daemon.Quorum.Publish(false, 1);
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await CheckAsync(provider));
+        Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await RunHealthChecksAsync(provider));
+        daemon.Quorum.PublishQuorumState(false, 1);
+        Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await RunHealthChecksAsync(provider));
         time.Advance(TimeSpan.FromSeconds(9));
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await CheckAsync(provider));
+        Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await RunHealthChecksAsync(provider));
         time.Advance(TimeSpan.FromSeconds(2));
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Unhealthy), await CheckAsync(provider));
-        daemon.Quorum.Publish(true, 2);
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await CheckAsync(provider));
+        Assert.Equal((HealthStatus.Healthy, HealthStatus.Unhealthy), await RunHealthChecksAsync(provider));
+        daemon.Quorum.PublishQuorumState(true, 2);
+        Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await RunHealthChecksAsync(provider));
     }
 
     [Fact]
@@ -88,21 +88,21 @@ public sealed class HostingTests
         await using var provider = CreateServices(daemon, time).BuildServiceProvider();
 
         await daemon.StopAsync();
-        Assert.Equal((HealthStatus.Degraded, HealthStatus.Degraded), await CheckAsync(provider));
+        Assert.Equal((HealthStatus.Degraded, HealthStatus.Degraded), await RunHealthChecksAsync(provider));
         time.Advance(TimeSpan.FromSeconds(11));
-        Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Unhealthy), await CheckAsync(provider));
-        daemon.Quorum.Publish(true, 3);
+        Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Unhealthy), await RunHealthChecksAsync(provider));
+        daemon.Quorum.PublishQuorumState(true, 3);
         await daemon.ListenAsync();
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await CheckAsync(provider));
+        Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await RunHealthChecksAsync(provider));
     }
 
     [Fact]
     public async Task Cluster_problems_appear_in_the_health_report_without_changing_its_status()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Publish(true, 3);
-        daemon.Service.Problems.Add(new V1.Problem { Id = "disk-full:n2", Level = V1.ProblemLevel.Critical, Text = "The disk of n2 is full." });
-        daemon.Service.Problems.Add(new V1.Problem { Id = "node-lost:n3", Level = V1.ProblemLevel.Warning, Text = "n3 was stopped.", HiddenMs = 1 });
+        daemon.Quorum.PublishQuorumState(true, 3);
+        daemon.MembershipFake.Problems.Add(new V1.Problem { Id = "disk-full:n2", Level = V1.ProblemLevel.Critical, Text = "The disk of n2 is full." });
+        daemon.MembershipFake.Problems.Add(new V1.Problem { Id = "node-lost:n3", Level = V1.ProblemLevel.Warning, Text = "n3 was stopped.", HiddenMs = 1 });
         await using var provider = CreateServices(daemon).BuildServiceProvider();
 
         var entry = (await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries[MembershipServiceCollectionExtensions.QuorateCheck];
@@ -144,7 +144,7 @@ public sealed class HostingTests
             options.TimeProvider = time ?? TimeProvider.System;
         });
 
-    private static async Task<(HealthStatus Connected, HealthStatus Quorate)> CheckAsync(IServiceProvider provider)
+    private static async Task<(HealthStatus Connected, HealthStatus Quorate)> RunHealthChecksAsync(IServiceProvider provider)
     {
         var report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         return (report.Entries[MembershipServiceCollectionExtensions.ConnectedCheck].Status, report.Entries[MembershipServiceCollectionExtensions.QuorateCheck].Status);

@@ -129,7 +129,7 @@ public sealed class InPlaceTests
     {
         var batch = new SessionDecoder().DecodeMessages(new SessionEvent(new GroupEvent { Position = 20, Message = CreateBatch("a", "", "c") }.ToByteArray()));
         handler.Dispatch(ref batch, deadline);
-        return batch.Count;
+        return batch.UndispatchedCount;
     }
 
     private static GroupMessage CreateBatch(params string[] texts) =>

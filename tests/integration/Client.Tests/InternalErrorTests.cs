@@ -18,10 +18,10 @@ public sealed class InternalErrorTests : IAsyncLifetime
 
     public async Task InitializeAsync() => _server = await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = Socket }, map =>
     {
-        map.MapGrpcService(new BrokenLocks(Fail));
-        map.MapGrpcService(new BrokenGroups(Fail));
-        map.MapGrpcService(new BrokenViews(Fail));
-        map.MapGrpcService(new BrokenResources(Fail));
+        map.MapGrpcService(new FailingLockService(CreateInternalError));
+        map.MapGrpcService(new FailingGroupService(CreateInternalError));
+        map.MapGrpcService(new FailingMembershipService(CreateInternalError));
+        map.MapGrpcService(new FailingResourceService(CreateInternalError));
     }, CancellationToken.None);
 
     public async Task DisposeAsync()
@@ -39,18 +39,18 @@ public sealed class InternalErrorTests : IAsyncLifetime
     [InlineData("serve")]
     public async Task Persistent_internal_error_reaches_the_caller_after_the_maximum_number_of_attempts(string operation)
     {
-        await using var client = Client(Socket);
+        await using var client = CreateClient(Socket);
 
-        var failure = await Assert.ThrowsAsync<MembershipException>(() => Start(client, operation).WaitAsync(TestTimeout));
+        var failure = await Assert.ThrowsAsync<MembershipException>(() => StartOperationAsync(client, operation).WaitAsync(TestTimeout));
 
         AssertReportsInternalError(failure);
-        Assert.Equal(InternalErrorSeries.AttemptsMax, _attempts);
+        Assert.Equal(InternalErrorRetryBudget.AttemptsMax, _attempts);
     }
 
     [Fact]
     public async Task Lock_session_does_not_migrate_between_failing_daemons_forever()
     {
-        await using var client = Client($"{Socket},{Socket}");
+        await using var client = CreateClient($"{Socket},{Socket}");
 
         AssertReportsInternalError(await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout)));
     }
@@ -58,16 +58,16 @@ public sealed class InternalErrorTests : IAsyncLifetime
     [Fact]
     public async Task An_election_gives_up_when_the_daemon_fails_after_every_grant()
     {
-        await using var client = Client(Socket);
+        await using var client = CreateClient(Socket);
 
-        var electing = client.Locks.ElectAsync(BrokenLocks.GrantedName, static (held, lost) =>
+        var electing = client.Locks.ElectAsync(FailingLockService.GrantedName, static (held, lost) =>
         {
             held.Write("leader"u8);
             return Task.Delay(Timeout.Infinite, lost);
         });
 
         AssertReportsInternalError(await Assert.ThrowsAsync<MembershipException>(() => electing.WaitAsync(TestTimeout)));
-        Assert.Equal(InternalErrorSeries.AttemptsMax, _attempts);
+        Assert.Equal(InternalErrorRetryBudget.AttemptsMax, _attempts);
     }
 
     private static void AssertReportsInternalError(MembershipException failure)
@@ -76,10 +76,10 @@ public sealed class InternalErrorTests : IAsyncLifetime
         Assert.Contains(nameof(DivideByZeroException), failure.Message, StringComparison.Ordinal);
     }
 
-    private static MembershipClient Client(string endpoint) => MembershipClient.Create(
+    private static MembershipClient CreateClient(string endpoint) => MembershipClient.Create(
         new MembershipClientOptions { Endpoint = endpoint, ReconnectDelayMin = TimeSpan.FromMilliseconds(1), CallTimeout = TestTimeout });
 
-    private static Task Start(MembershipClient client, string operation) => operation switch
+    private static Task StartOperationAsync(MembershipClient client, string operation) => operation switch
     {
         "lock" => client.Locks.AcquireAsync("orders"),
         "election" => client.Locks.ElectAsync("orders", static (_, _) => Task.CompletedTask),
@@ -90,13 +90,13 @@ public sealed class InternalErrorTests : IAsyncLifetime
         _ => throw new ArgumentOutOfRangeException(nameof(operation)),
     };
 
-    private DivideByZeroException Fail()
+    private DivideByZeroException CreateInternalError()
     {
         Interlocked.Increment(ref _attempts);
         return new DivideByZeroException();
     }
 
-    private sealed class BrokenLocks(Func<Exception> fail) : LockService.LockServiceBase
+    private sealed class FailingLockService(Func<Exception> fail) : LockService.LockServiceBase
     {
         /// <summary>The name of a lock that the service grants. The internal error occurs only when the holder writes a value.</summary>
         public const string GrantedName = "granted";
@@ -119,7 +119,7 @@ public sealed class InternalErrorTests : IAsyncLifetime
         }
     }
 
-    private sealed class BrokenGroups(Func<Exception> fail) : GroupService.GroupServiceBase
+    private sealed class FailingGroupService(Func<Exception> fail) : GroupService.GroupServiceBase
     {
         public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream,
             IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
@@ -132,7 +132,7 @@ public sealed class InternalErrorTests : IAsyncLifetime
         }
     }
 
-    private sealed class BrokenViews(Func<Exception> fail) : MembershipService.MembershipServiceBase
+    private sealed class FailingMembershipService(Func<Exception> fail) : MembershipService.MembershipServiceBase
     {
         public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream,
             ServerCallContext context)
@@ -142,7 +142,7 @@ public sealed class InternalErrorTests : IAsyncLifetime
         }
     }
 
-    private sealed class BrokenResources(Func<Exception> fail) : ResourceService.ResourceServiceBase
+    private sealed class FailingResourceService(Func<Exception> fail) : ResourceService.ResourceServiceBase
     {
         public override async Task WatchResources(
             WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)

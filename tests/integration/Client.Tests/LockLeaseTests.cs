@@ -20,14 +20,14 @@ public sealed class LockLeaseTests
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         await call.GrantAsync(request, 7);
         var held = await acquiring.WaitAsync(TestTimeout);
 
         _time.Advance(Lease / 10);   // The next lease renewal is not due yet.
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         var next = await NextCallAsync(other);
-        Assert.NotNull((await next.NextAsync()).Resume);
+        Assert.NotNull((await next.NextRequestAsync()).Resume);
         await WaitUntilAsync(() => held.RemainingLease > Lease * 0.95);
         _time.Advance(Lease * 0.95);
         Assert.True(held.IsHeld);
@@ -47,10 +47,10 @@ public sealed class LockLeaseTests
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        await call.GrantAsync(await call.NextAsync(), 7);
+        await call.GrantAsync(await call.NextRequestAsync(), 7);
         var held = await acquiring.WaitAsync(TestTimeout);
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
-        Assert.NotNull((await (await NextCallAsync(other)).NextAsync()).Resume);
+        Assert.NotNull((await (await NextCallAsync(other)).NextRequestAsync()).Resume);
 
         var before = (ulong)_time.GetTimestamp();
         _time.Advance(Lease / 2);
@@ -70,20 +70,20 @@ public sealed class LockLeaseTests
         await using var client = daemon.CreateClient(options => options with { TimeProvider = _time });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         (call.LeaseDuration, var first) = (null, (ulong)_time.GetTimestamp());
         _time.Advance(Lease * elapsedLeases);
         await call.GrantLeaseAsync(first, Lease);
         await call.GrantAsync(request, 7);
         await call.NotifyWantedAsync(request);
-        Assert.NotNull((await call.NextAsync()).Use);   // This request shows that the client has processed the grant.
+        Assert.NotNull((await call.NextRequestAsync()).Use);   // This request shows that the client has processed the grant.
         Assert.False(acquiring.IsCompleted);
 
         await call.GrantLeaseAsync((ulong)_time.GetTimestamp(), Lease);
         Assert.Equal(Lease, (await acquiring.WaitAsync(TestTimeout)).RemainingLease);
     }
 
-    private static async Task<LockCall> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+    private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
     private static async Task WaitUntilAsync(Func<bool> condition)
     {

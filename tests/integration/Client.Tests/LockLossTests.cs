@@ -93,7 +93,7 @@ public sealed class LockLossTests
         await using var client = daemon.CreateClient();
         var call = await OpenSessionAsync(daemon, client);
         var acquiring = client.Locks.AcquireAsync(["a", "b"]);
-        foreach (var one in (await call.NextAsync()).AcquireAll.Locks) await call.GrantAsync(new HoldRequest { Acquire = one }, 7);
+        foreach (var one in (await call.NextRequestAsync()).AcquireAll.Locks) await call.GrantAsync(new HoldRequest { Acquire = one }, 7);
         var both = await acquiring.WaitAsync(TestTimeout);
         var lost = both.Lost;
         await both["a"].DisposeAsync();
@@ -130,7 +130,7 @@ public sealed class LockLossTests
                 Assert.Equal(grant + acquisition, held.FencingToken);
             }
 
-            Assert.NotNull((await call.NextAsync()).Release);
+            Assert.NotNull((await call.NextRequestAsync()).Release);
         }
     }
 
@@ -141,7 +141,7 @@ public sealed class LockLossTests
         await using var client = daemon.CreateClient();
         var call = await OpenSessionAsync(daemon, client);
         var acquiring = client.Locks.AcquireReaderAsync("orders");
-        await call.GrantAsync(await call.NextAsync(), 7);
+        await call.GrantAsync(await call.NextRequestAsync(), 7);
         await (await acquiring.WaitAsync(TestTimeout)).DisposeAsync();
         Assert.Equal(7UL, (await client.Locks.AcquireReaderAsync("orders").WaitAsync(TestTimeout)).FencingToken);
     }
@@ -155,12 +155,12 @@ public sealed class LockLossTests
         var call = await OpenSessionAsync(daemon, client);
         var held = await AcquireAsync(client, call, "orders", 7);
         held.Write([1]);
-        await call.RejectAsync(await call.NextAsync(), LockRefusal.Limit);
+        await call.RejectAsync(await call.NextRequestAsync(), LockRefusal.Limit);
 
-        Assert.Equal(1, Assert.Single((await call.NextAsync()).Write.Value));
+        Assert.Equal(1, Assert.Single((await call.NextRequestAsync()).Write.Value));
         Assert.True(held.IsHeld);
         await held.DisposeAsync();
-        Assert.NotNull((await call.NextAsync()).Release);
+        Assert.NotNull((await call.NextRequestAsync()).Release);
     }
 
     [Theory]
@@ -181,7 +181,7 @@ public sealed class LockLossTests
         for (var token = 7UL; token <= 8; token++)
         {
             var call = await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
-            await call.GrantAsync(await call.NextAsync(), token);
+            await call.GrantAsync(await call.NextRequestAsync(), token);
             if (token == 7) call.Abort();
         }
 
@@ -196,7 +196,7 @@ public sealed class LockLossTests
         await using var client = daemon.CreateClient();
         var leading = client.Locks.ElectAsync("scheduler", static (_, _) => throw new IOException("the leader failed"));
         var call = await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
-        await call.GrantAsync(await call.NextAsync(), 7);
+        await call.GrantAsync(await call.NextRequestAsync(), 7);
         Assert.Equal("the leader failed", (await Assert.ThrowsAsync<IOException>(() => leading.WaitAsync(TestTimeout))).Message);
     }
 
@@ -218,19 +218,19 @@ public sealed class LockLossTests
     }
 
     /// <summary>Opens the call that carries all of the client's locks, by making a request that is rejected.</summary>
-    private static async Task<LockCall> OpenSessionAsync(FakeDaemon daemon, MembershipClient client)
+    private static async Task<FakeLockSession> OpenSessionAsync(FakeDaemon daemon, MembershipClient client)
     {
         var trying = client.Locks.TryAcquireAsync("first");
         var call = await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
-        await call.RejectAsync(await call.NextAsync(), LockRefusal.Busy);
+        await call.RejectAsync(await call.NextRequestAsync(), LockRefusal.Busy);
         Assert.Null(await trying.WaitAsync(TestTimeout));
         return call;
     }
 
-    private static async Task<HeldLock> AcquireAsync(MembershipClient client, LockCall call, string name, ulong token, uint acquisitionLimit = 0)
+    private static async Task<HeldLock> AcquireAsync(MembershipClient client, FakeLockSession call, string name, ulong token, uint acquisitionLimit = 0)
     {
         var acquiring = client.Locks.AcquireAsync(name);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         Assert.Equal(name, request.Acquire.Name);
         await call.GrantAsync(request, token, acquisitionLimit);
         return await acquiring.WaitAsync(TestTimeout);

@@ -7,7 +7,7 @@ using Xunit;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests lock sessions that migrate between the daemons of a real cluster, over streams and over unary calls.</summary>
-public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : IClassFixture<LockMigrationTests.Fixture>
+public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture fixture) : IClassFixture<LockMigrationTests.SharedClusterFixture>
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly LoopbackCluster _cluster = fixture.Cluster;
@@ -15,8 +15,8 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     [Fact]
     public async Task Client_keeps_its_lock_during_a_rolling_restart_of_the_daemons()
     {
-        await using var client = MembershipClient.Create($"{_cluster.Socket(1)},{_cluster.Socket(2)},{_cluster.Socket(3)}");
-        await using var other = MembershipClient.Create(_cluster.Socket(3));
+        await using var client = MembershipClient.Create($"{_cluster.GetSocketPath(1)},{_cluster.GetSocketPath(2)},{_cluster.GetSocketPath(3)}");
+        await using var other = MembershipClient.Create(_cluster.GetSocketPath(3));
         await using var held = await client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
         for (var node = 1; node <= 2; node++)
         {
@@ -34,8 +34,8 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     [Fact]
     public async Task Lock_acquired_by_a_unary_call_can_be_extended_and_released_on_another_node()
     {
-        using var first = UnixChannel.Open(_cluster.Socket(1));
-        using var second = UnixChannel.Open(_cluster.Socket(2));
+        using var first = UnixChannel.Open(_cluster.GetSocketPath(1));
+        using var second = UnixChannel.Open(_cluster.GetSocketPath(2));
         var (here, there) = (new LockService.LockServiceClient(first), new LockService.LockServiceClient(second));
         var acquired = await here.TryLockAsync(new TryLockRequest { Name = "orders" });
         Assert.True(acquired is { Granted.Token: > 0, RunMs: > 0 });
@@ -58,7 +58,7 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     [Fact]
     public async Task Unary_session_without_locks_can_be_reused_for_a_later_request()
     {
-        using var channel = UnixChannel.Open(_cluster.Socket(1));
+        using var channel = UnixChannel.Open(_cluster.GetSocketPath(1));
         var service = new LockService.LockServiceClient(channel);
         var other = await service.TryLockAsync(new TryLockRequest { Name = "again" });
         var refused = await service.TryLockAsync(new TryLockRequest { Name = "again" });   // The daemon keeps no session for a rejected request.
@@ -77,7 +77,7 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     [Fact]
     public async Task Waiting_in_a_unary_call_does_not_renew_the_lease_of_locks_already_held()
     {
-        using var channel = UnixChannel.Open(_cluster.Socket(1));
+        using var channel = UnixChannel.Open(_cluster.GetSocketPath(1));
         var service = new LockService.LockServiceClient(channel);
         var other = await service.TryLockAsync(new TryLockRequest { Name = "b" });
         var holder = await service.TryLockAsync(new TryLockRequest { Name = "a" });
@@ -97,8 +97,8 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     [Fact]
     public async Task Session_of_a_lost_node_cannot_obtain_a_lease_by_sending_requests_to_another_node()
     {
-        using var first = UnixChannel.Open(_cluster.Socket(1));
-        using var second = UnixChannel.Open(_cluster.Socket(2));
+        using var first = UnixChannel.Open(_cluster.GetSocketPath(1));
+        using var second = UnixChannel.Open(_cluster.GetSocketPath(2));
         var (here, there) = (new LockService.LockServiceClient(first), new LockService.LockServiceClient(second));
         var acquired = await here.TryLockAsync(new TryLockRequest { Name = "lost" });
         _cluster.Kill(1);
@@ -117,7 +117,7 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     [Fact]
     public async Task Unlock_by_request_id_releases_the_lock_of_a_unary_call_cancelled_at_any_moment()
     {
-        using var channel = UnixChannel.Open(_cluster.Socket(1));
+        using var channel = UnixChannel.Open(_cluster.GetSocketPath(1));
         var service = new LockService.LockServiceClient(channel);
         var session = (await service.TryLockAsync(new TryLockRequest { Name = "kept" })).Session;
         await service.UnlockAsync(new UnlockRequest { Session = session, Request = 7 });   // Simulates an unlock that overtakes the cancelled call.
@@ -141,7 +141,7 @@ public sealed class LockMigrationTests(LockMigrationTests.Fixture fixture) : ICl
     }
 
     /// <summary>One cluster shared by all tests of this class. Each test restores the cluster to its initial state.</summary>
-    public sealed class Fixture : IAsyncLifetime, IAsyncDisposable
+    public sealed class SharedClusterFixture : IAsyncLifetime, IAsyncDisposable
     {
         internal LoopbackCluster Cluster { get; } = new(timing: "wan");   // Long leases leave time to migrate on a busy host.
 

@@ -27,7 +27,7 @@ public sealed class LockTests
         Assert.False(held.IsHeld);
         var next = client.Locks.AcquireAsync("orders");
         var another = await NextCallAsync(daemon);
-        await another.GrantAsync(await another.NextAsync(), 8);
+        await another.GrantAsync(await another.NextRequestAsync(), 8);
         Assert.Equal(8UL, (await next.WaitAsync(TestTimeout)).FencingToken);
         Assert.False(held.IsHeld);
     }
@@ -40,10 +40,10 @@ public sealed class LockTests
         await using var client = daemon.CreateClient();
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         await call.GrantAsync(request, 7);
         await call.NotifyWantedAsync(request);
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Use.Request);   // This request shows that the client has processed the grant.
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Use.Request);   // This request shows that the client has processed the grant.
         Assert.False(acquiring.IsCompleted);
 
         call.LeaseDuration = TimeSpan.FromMinutes(1);
@@ -64,9 +64,9 @@ public sealed class LockTests
         Assert.True(second.IsHeld);
 
         await call.NotifyWantedAsync(request);
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Use.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Use.Request);
         await second.DisposeAsync();
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Release.Request);
     }
 
     [Fact]
@@ -77,14 +77,14 @@ public sealed class LockTests
         using var cancellation = new CancellationTokenSource();
         var acquiring = client.Locks.AcquireAsync("orders", cancellationToken: cancellation.Token);
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => acquiring);
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Release.Request);
 
         await call.GrantAsync(request, 7);
 
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Release.Request);
     }
 
     [Fact]
@@ -95,9 +95,9 @@ public sealed class LockTests
         var (call, request, held) = await AcquireAsync(daemon, client, acquisitionLimit: 2);
         await held.DisposeAsync();
         await call.NotifyWantedAsync(request);
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Release.Request);
         _ = client.Locks.AcquireAsync("orders");
-        Assert.Equal("orders", (await call.NextAsync()).Acquire.Name);
+        Assert.Equal("orders", (await call.NextRequestAsync()).Acquire.Name);
     }
 
     [Fact]
@@ -108,10 +108,10 @@ public sealed class LockTests
         using var stop = new CancellationTokenSource();
         var acquiring = client.Locks.AcquireAsync("orders", stop.Token);
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => acquiring.WaitAsync(TestTimeout));
-        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Release.Request);
     }
 
     [Fact]
@@ -121,15 +121,15 @@ public sealed class LockTests
         await using var client = daemon.CreateClient();
         var trying = client.Locks.TryAcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        await call.RejectAsync(await call.NextAsync(), LockRefusal.Busy);
+        await call.RejectAsync(await call.NextRequestAsync(), LockRefusal.Busy);
         Assert.Null(await trying.WaitAsync(TestTimeout));
         trying = client.Locks.TryAcquireReaderAsync("orders");
-        var reader = await call.NextAsync();
+        var reader = await call.NextRequestAsync();
         Assert.Equal((LockMode.ProtectedRead, true), (reader.Acquire.Mode, reader.Acquire.NoWait));
         await call.RejectAsync(reader, LockRefusal.Busy);
         Assert.Null(await trying.WaitAsync(TestTimeout));
         trying = client.Locks.TryAcquireAsync("orders");
-        await call.RejectAsync(await call.NextAsync(), LockRefusal.NotQuorate);
+        await call.RejectAsync(await call.NextRequestAsync(), LockRefusal.NotQuorate);
         Assert.Equal(MembershipReason.NotPossibleNow, (await Assert.ThrowsAsync<MembershipException>(() => trying.WaitAsync(TestTimeout))).Reason);
         await Assert.ThrowsAsync<ArgumentException>(() => client.Locks.AcquireAsync(new string('a', LockClient.NameBytesMax + 1)));
     }
@@ -141,11 +141,11 @@ public sealed class LockTests
         await using var client = daemon.CreateClient();
         var (call, _, held) = await AcquireAsync(daemon, client);
         var waiting = client.Locks.AcquireAsync("mail");
-        Assert.Equal("mail", (await call.NextAsync()).Acquire.Name);
+        Assert.Equal("mail", (await call.NextRequestAsync()).Acquire.Name);
         call.Abort();
         await WaitForLossAsync(held.Lost);
         var next = await NextCallAsync(daemon);
-        await next.GrantAsync(await next.NextAsync(), 8);
+        await next.GrantAsync(await next.NextRequestAsync(), 8);
         var other = await waiting.WaitAsync(TestTimeout);
         Assert.Equal(("mail", 8UL), (other.Name, other.FencingToken));
     }
@@ -158,23 +158,23 @@ public sealed class LockTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
-        (other.Locks.Name, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
+        (other.Locks.DaemonName, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var (call, request, held) = await AcquireAsync(daemon, client);
         var waiting = client.Locks.AcquireAsync("mail");
-        var pendingRequest = await call.NextAsync();
+        var pendingRequest = await call.NextRequestAsync();
         held.Write([1]);
-        Assert.NotNull((await call.NextAsync()).Write);
+        Assert.NotNull((await call.NextRequestAsync()).Write);
 
         if (cause == "daemon stops") await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         else if (cause == "daemon is unresponsive") call.LeaseDuration = null;
         else await daemon.StopAsync();
         var next = await NextCallAsync(other);
-        Assert.Equal("session 1 of a", (await next.NextAsync()).Resume.Session);
+        Assert.Equal("session 1 of a", (await next.NextRequestAsync()).Resume.Session);
         held.Write([2]);   // Written during the migration, when no daemon receives it.
         await next.GrantAsync(request, 7);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        HoldRequest[] requests = [await next.NextAsync(), await next.NextAsync()];
+        HoldRequest[] requests = [await next.NextRequestAsync(), await next.NextRequestAsync()];
         Assert.Equal(pendingRequest.Acquire, requests.Single(request => request.Acquire is not null).Acquire);
         Assert.Equal(2, Assert.Single(requests.Single(request => request.Write is not null).Write.Value));
         await next.GrantAsync(pendingRequest, 8);
@@ -192,12 +192,12 @@ public sealed class LockTests
         await other.StopAsync();
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         var acquiring = client.Locks.AcquireAsync("mail");
-        await call.GrantAsync(await call.NextAsync(), 8);
+        await call.GrantAsync(await call.NextRequestAsync(), 8);
         Assert.True((await acquiring.WaitAsync(TestTimeout)).IsHeld);
 
         await other.ListenAsync();
         await daemon.StopAsync();
-        Assert.NotNull((await (await NextCallAsync(other)).NextAsync()).Resume);
+        Assert.NotNull((await (await NextCallAsync(other)).NextRequestAsync()).Resume);
         Assert.True(held.IsHeld);
     }
 
@@ -210,14 +210,14 @@ public sealed class LockTests
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         await call.GrantAsync(request, 7);
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
 
         var next = await NextCallAsync(other);
-        Assert.NotNull((await next.NextAsync()).Resume);
+        Assert.NotNull((await next.NextRequestAsync()).Resume);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        Assert.Equal(request.Acquire, (await next.NextAsync()).Acquire);
+        Assert.Equal(request.Acquire, (await next.NextRequestAsync()).Acquire);
         await next.GrantAsync(request, 8);
         Assert.Equal(8UL, (await acquiring.WaitAsync(TestTimeout)).FencingToken);
     }
@@ -239,7 +239,7 @@ public sealed class LockTests
     public async Task Disposing_a_client_closes_its_lock_session_gracefully()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        LockCall call;
+        FakeLockSession call;
         await using (var client = daemon.CreateClient())
         {
             (call, _, _) = await AcquireAsync(daemon, client);
@@ -255,17 +255,17 @@ public sealed class LockTests
         var work = new WorkerLog();
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddMembership(options => (options.Endpoint, options.ReconnectDelayMin, options.ReconnectDelayMax) = (daemon.SocketPath, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(1)));
-        builder.Services.AddSingleton(work).AddClusterSingleton<Worker>("mailer");
+        builder.Services.AddSingleton(work).AddClusterSingleton<RecordingSingleton>("mailer");
         using var host = builder.Build();
         await host.StartAsync();
 
         var call = await NextCallAsync(daemon);
-        await call.GrantAsync(await call.NextAsync(), 7);
+        await call.GrantAsync(await call.NextRequestAsync(), 7);
         Assert.Equal((7UL, false), await work.NextAsync());
         call.Abort();
         Assert.Equal((7UL, true), await work.NextAsync());
         call = await NextCallAsync(daemon);
-        await call.GrantAsync(await call.NextAsync(), 8);
+        await call.GrantAsync(await call.NextRequestAsync(), 8);
         Assert.Equal((8UL, false), await work.NextAsync());
         await host.StopAsync();
         Assert.Equal((8UL, true), await work.NextAsync());
@@ -281,7 +281,7 @@ public sealed class LockTests
         public async Task<(ulong Token, bool HasEnded)> NextAsync() => await _steps.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
     }
 
-    private sealed class Worker(WorkerLog work) : IClusterSingleton
+    private sealed class RecordingSingleton(WorkerLog work) : IClusterSingleton
     {
         public async Task RunAsync(HeldLock held, CancellationToken cancellationToken)
         {
@@ -305,16 +305,16 @@ public sealed class LockTests
     }
 
     /// <summary>Makes the client acquire the lock "orders" with fencing token 7.</summary>
-    private static async Task<(LockCall Call, HoldRequest Request, HeldLock Held)> AcquireAsync(FakeDaemon daemon, MembershipClient client, uint acquisitionLimit = 0)
+    private static async Task<(FakeLockSession Call, HoldRequest Request, HeldLock Held)> AcquireAsync(FakeDaemon daemon, MembershipClient client, uint acquisitionLimit = 0)
     {
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var request = await call.NextAsync();
+        var request = await call.NextRequestAsync();
         await call.GrantAsync(request, 7, acquisitionLimit);
         return (call, request, await acquiring.WaitAsync(TestTimeout));
     }
 
-    private static async Task<LockCall> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+    private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
     private static async Task WaitForLossAsync(CancellationToken lost)
     {

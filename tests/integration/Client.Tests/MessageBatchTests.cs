@@ -44,10 +44,10 @@ public sealed class MessageBatchTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.CreateClient();
         await using var group = await client.JoinAsync("orders");
-        daemon.Groups.IsSilent = true;
+        daemon.Groups.DiscardsMessages = true;
         var sent = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => group.SendAsync(new byte[1])));
         using var limit = new CancellationTokenSource(TestTimeout);
-        while (daemon.Groups.Messages < 3) await Task.Delay(5, limit.Token);
+        while (daemon.Groups.MessageCount < 3) await Task.Delay(5, limit.Token);
         Assert.IsType<GroupUpdate.MembersChanged>(await ReadOneAsync(group));
 
         daemon.Groups.SendEvent(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = 50, RingId = "r", Seq = 9, Index = 2, TNs = 77, Following = following } } } });

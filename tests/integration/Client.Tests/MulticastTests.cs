@@ -22,22 +22,22 @@ public sealed class MulticastTests
 
         Assert.Equal(Enumerable.Range(1, 10_000).Select(number => (long)number), receipts.Select(receipt => receipt.Number));
         Assert.Equal(receipts.Select(receipt => (ulong)receipt.Number), receipts.Select(receipt => receipt.Seq));
-        Assert.Equal(10_000, daemon.Service.MulticastMessages);
-        Assert.True(daemon.Service.MulticastRequests < 5_000, $"{daemon.Service.MulticastRequests} requests for 10000 messages");
+        Assert.Equal(10_000, daemon.MembershipFake.MulticastMessageCount);
+        Assert.True(daemon.MembershipFake.MulticastRequestCount < 5_000, $"{daemon.MembershipFake.MulticastRequestCount} requests for 10000 messages");
     }
 
     [Fact]
     public async Task Send_waits_while_too_many_messages_are_in_flight()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.HoldReceipts = new TaskCompletionSource();
+        daemon.MembershipFake.ReceiptGate = new TaskCompletionSource();
         await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync(new MulticastOptions { MaxOutstanding = 3 });
         for (int number = 0; number < 3; number++) Assert.True(stream.SendAsync(new byte[1]).AsTask().IsCompletedSuccessfully);
 
         var fourth = stream.SendAsync(new byte[1]).AsTask();
         Assert.False(fourth.IsCompleted);
-        daemon.Service.HoldReceipts.SetResult();
+        daemon.MembershipFake.ReceiptGate.SetResult();
         await foreach (var _ in stream.ReadReceiptsAsync()) break;
 
         await fourth.WaitAsync(TestTimeout);
@@ -48,7 +48,7 @@ public sealed class MulticastTests
     public async Task Rejected_message_gets_a_receipt_with_the_reason()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.RejectedPayload = "b";
+        daemon.MembershipFake.RejectedPayload = "b";
         await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync();
 
@@ -64,7 +64,7 @@ public sealed class MulticastTests
     public async Task Stream_failure_reports_the_numbers_of_confirmed_and_unconfirmed_messages()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.FailMulticastAfter = 7;
+        daemon.MembershipFake.ReceiptsBeforeStreamFailure = 7;
         await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync();
         for (int number = 0; number < 10; number++) await stream.SendAsync(new byte[1]);
@@ -87,7 +87,7 @@ public sealed class MulticastTests
     public async Task Send_waiting_for_capacity_fails_when_the_connection_is_lost()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.HoldReceipts = new TaskCompletionSource();
+        daemon.MembershipFake.ReceiptGate = new TaskCompletionSource();
         await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync(new MulticastOptions { MaxOutstanding = 1 });
         await stream.SendAsync(new byte[1]);
@@ -109,7 +109,7 @@ public sealed class MulticastTests
 
         await stream.DisposeAsync();
 
-        Assert.Equal(1000, daemon.Service.MulticastMessages);
+        Assert.Equal(1000, daemon.MembershipFake.MulticastMessageCount);
         Assert.Equal(1000, stream.ConfirmedCount);
     }
 
@@ -132,7 +132,7 @@ public sealed class MulticastTests
         await using var client = daemon.CreateClient();
 
         Assert.Equal("fake", (await client.GetStatusAsync()).Cluster);
-        daemon.Service.StatusFailure = new Status(StatusCode.PermissionDenied, "you are not an operator");
+        daemon.MembershipFake.StatusFailure = new Status(StatusCode.PermissionDenied, "you are not an operator");
         var denied = await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync());
         var unsupported = await Assert.ThrowsAsync<MembershipException>(() => client.Faults.ClearAsync());
 

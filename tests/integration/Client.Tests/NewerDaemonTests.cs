@@ -34,8 +34,8 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
         _server = await GrpcServer.StartAsync(
             new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions() }, endpoints =>
             {
-                endpoints.MapGrpcService(new NewerMembership());
-                endpoints.MapGrpcService(new NewerGroups());
+                endpoints.MapGrpcService(new NewerMembershipService());
+                endpoints.MapGrpcService(new NewerGroupService());
             }, CancellationToken.None);
         _client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket, ReconnectFor = TimeSpan.Zero });
     }
@@ -51,7 +51,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
     [Fact]
     public void Unknown_fields_at_every_depth_do_not_affect_known_fields()
     {
-        var read = GetStatusResponse.Parser.ParseFrom(NewerMessage.SerializeWithUnknownFields(Status));
+        var read = GetStatusResponse.Parser.ParseFrom(UnknownFieldInjector.SerializeWithUnknownFields(Status));
 
         Assert.Equal(Json(Status), Json(read));
         Assert.NotEqual(Status.CalculateSize(), read.CalculateSize());   // Proves that the unknown fields were present.
@@ -99,18 +99,18 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 
     private static string Json(IMessage message) => JsonFormatter.Default.Format(message);   // The JSON contains only known fields.
 
-    private sealed class NewerMembership : MembershipService.MembershipServiceBase
+    private sealed class NewerMembershipService : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(NewerMessage.WithUnknownFields(Status));
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(UnknownFieldInjector.WithUnknownFields(Status));
 
         public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
         {
-            await responseStream.WriteAsync(NewerMessage.WithUnknownFields(new WatchViewsResponse { Boot = "00000000000000a1" }));
-            for (ulong revision = 1; revision <= 3; revision++) await responseStream.WriteAsync(NewerMessage.WithUnknownFields(new WatchViewsResponse { View = View(revision) }));
+            await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new WatchViewsResponse { Boot = "00000000000000a1" }));
+            for (ulong revision = 1; revision <= 3; revision++) await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new WatchViewsResponse { View = View(revision) }));
         }
     }
 
-    private sealed class NewerGroups : GroupService.GroupServiceBase
+    private sealed class NewerGroupService : GroupService.GroupServiceBase
     {
         private static readonly GroupMember Self = new() { Node = 1, Pid = 7, Session = 1 };
 
@@ -118,7 +118,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
         {
             while (await requestStream.MoveNext(context.CancellationToken))
             {
-                foreach (var response in CreateResponses(requestStream.Current)) await responseStream.WriteAsync(NewerMessage.WithUnknownFields(new GroupResponse { Events = { response } }), context.CancellationToken);
+                foreach (var response in CreateResponses(requestStream.Current)) await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new GroupResponse { Events = { response } }), context.CancellationToken);
             }
         }
 
@@ -139,7 +139,7 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 }
 
 /// <summary>Builds messages as a newer daemon would send them, with unknown fields of all wire types at every nesting depth.</summary>
-internal static class NewerMessage
+internal static class UnknownFieldInjector
 {
     private const int FirstUnknownField = 1000;
 

@@ -7,7 +7,7 @@ public sealed class OutstandingGateTests
     [Fact]
     public void Messages_are_admitted_up_to_the_count_limit_and_the_byte_limit()
     {
-        var gate = new OutstandingGate(maxMessages: 3, maxBytes: 100);
+        var gate = new OutstandingMessageLimiter(maxMessages: 3, maxBytes: 100);
 
         Assert.True(gate.TryEnter(60));
         Assert.False(gate.TryEnter(41));
@@ -21,7 +21,7 @@ public sealed class OutstandingGateTests
     [Fact]
     public async Task Message_above_the_byte_limit_is_admitted_alone_and_is_not_overtaken()
     {
-        var gate = new OutstandingGate(maxMessages: 10, maxBytes: 100);
+        var gate = new OutstandingMessageLimiter(maxMessages: 10, maxBytes: 100);
         Assert.True(gate.TryEnter(1));
 
         var large = gate.EnterAsync(1000, CancellationToken.None).AsTask();
@@ -38,7 +38,7 @@ public sealed class OutstandingGateTests
     [Fact]
     public async Task Cancelled_waiter_does_not_block_later_waiters()
     {
-        var gate = new OutstandingGate(maxMessages: 10, maxBytes: 100);
+        var gate = new OutstandingMessageLimiter(maxMessages: 10, maxBytes: 100);
         Assert.True(gate.TryEnter(90));
         using var cancel = new CancellationTokenSource();
 
@@ -53,7 +53,7 @@ public sealed class OutstandingGateTests
     [Fact]
     public async Task Closing_the_gate_rejects_waiting_and_new_messages()
     {
-        var gate = new OutstandingGate(maxMessages: 1, maxBytes: 100);
+        var gate = new OutstandingMessageLimiter(maxMessages: 1, maxBytes: 100);
         Assert.True(gate.TryEnter(1));
         var waiting = gate.EnterAsync(1, CancellationToken.None).AsTask();
 

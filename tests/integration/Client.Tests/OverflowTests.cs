@@ -14,15 +14,15 @@ public sealed class OverflowTests
     [InlineData(64, 60)]
     [InlineData(int.MaxValue, 60)]
     public void A_backoff_doubles_up_to_its_limit(int failures, int seconds) =>
-        Assert.Equal(TimeSpan.FromSeconds(seconds), Delays.Backoff(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), failures));
+        Assert.Equal(TimeSpan.FromSeconds(seconds), Delays.ComputeBackoff(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), failures));
 
     [Fact]
     public void A_backoff_reaches_the_largest_duration_without_overflow() =>
-        Assert.Equal(TimeSpan.MaxValue, Delays.Backoff(TimeSpan.MaxValue, TimeSpan.MaxValue, int.MaxValue));
+        Assert.Equal(TimeSpan.MaxValue, Delays.ComputeBackoff(TimeSpan.MaxValue, TimeSpan.MaxValue, int.MaxValue));
 
     [Fact]
     public void Sum_of_an_infinite_and_a_finite_timeout_is_infinite() =>
-        Assert.Equal(Timeout.InfiniteTimeSpan, Delays.Sum(TimeSpan.FromSeconds(5), Timeout.InfiniteTimeSpan));
+        Assert.Equal(Timeout.InfiniteTimeSpan, Delays.AddTimeouts(TimeSpan.FromSeconds(5), Timeout.InfiniteTimeSpan));
 
     [Fact]
     public async Task Locks_groups_and_calls_work_with_the_largest_timeouts()
@@ -32,7 +32,7 @@ public sealed class OverflowTests
         foreach (var limit in new[] { TimeSpan.FromHours(1), TimeSpan.FromDays(60), TimeSpan.MaxValue, Timeout.InfiniteTimeSpan })
         {
             await using var client = MembershipClient.Create(
-                new MembershipClientOptions { Endpoint = cluster.Socket(1), CallTimeout = limit, SendTimeout = limit, ConnectFor = limit });
+                new MembershipClientOptions { Endpoint = cluster.GetSocketPath(1), CallTimeout = limit, SendTimeout = limit, ConnectFor = limit });
 
             await UseAsync(client).WaitAsync(TimeSpan.FromSeconds(30));
         }
@@ -51,7 +51,7 @@ public sealed class OverflowTests
     {
         await using var cluster = new LoopbackCluster(1);
         await cluster.StartAllAsync();
-        await using var client = MembershipClient.Create(cluster.Socket(1));
+        await using var client = MembershipClient.Create(cluster.GetSocketPath(1));
         await using var old = await client.JoinAsync("old");
         LastHandle(Groups(client)) = uint.MaxValue;
 

@@ -10,7 +10,7 @@ public sealed class QuorumTests
     public async Task GetQuorum_returns_the_current_quorum_state_of_the_daemon()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Publish(true, 3);
+        daemon.Quorum.PublishQuorumState(true, 3);
         await using var client = daemon.CreateClient();
 
         var quorum = await client.GetQuorumAsync().WaitAsync(TestTimeout);
@@ -26,7 +26,7 @@ public sealed class QuorumTests
     public async Task Exclusive_time_is_active_only_after_it_has_begun_and_before_it_expires(long quorateForMs, long exclusiveInMs, bool isNow)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Publish(true, 3);
+        daemon.Quorum.PublishQuorumState(true, 3);
         daemon.Quorum.SetLeaseTimes(quorateForMs, exclusiveInMs);
         await using var client = daemon.CreateClient();
 
@@ -86,7 +86,7 @@ public sealed class QuorumTests
     public async Task Calls_succeed_with_a_stopped_clock_and_with_an_infinite_timeout()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Publish(true, 3);
+        daemon.Quorum.PublishQuorumState(true, 3);
         await using var stopped = daemon.CreateClient(options => options with { TimeProvider = new SettableClock() });
         await using var endless = daemon.CreateClient(options => options with { CallTimeout = Timeout.InfiniteTimeSpan });
 
@@ -98,15 +98,15 @@ public sealed class QuorumTests
     public async Task Quorum_watch_resumes_after_a_lost_connection_without_gaps_or_duplicates()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Publish(true, 3);
+        daemon.Quorum.PublishQuorumState(true, 3);
         await using var client = daemon.CreateClient();
         await using var records = client.WatchQuorumAsync().GetAsyncEnumerator();
         Assert.Equal(1UL, (await NextAsync(records)).Revision);
 
         await daemon.StopAsync();
         var next = NextAsync(records);
-        daemon.Quorum.Publish(true, 2);
-        daemon.Quorum.Publish(false, 1);
+        daemon.Quorum.PublishQuorumState(true, 2);
+        daemon.Quorum.PublishQuorumState(false, 1);
         await daemon.ListenAsync();
 
         Assert.Equal(2UL, (await next).Revision);
@@ -118,14 +118,14 @@ public sealed class QuorumTests
     public async Task Quorum_watch_continues_after_a_daemon_restart_resets_the_revision()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        for (int number = 0; number < 4; number++) daemon.Quorum.Publish(true, 3);
+        for (int number = 0; number < 4; number++) daemon.Quorum.PublishQuorumState(true, 3);
         await using var client = daemon.CreateClient();
         await using var records = client.WatchQuorumAsync().GetAsyncEnumerator();
         Assert.Equal(4UL, (await NextAsync(records)).Revision);
 
         var next = NextAsync(records);
         await daemon.RestartAsNewIncarnationAsync("00000000000000b2");
-        daemon.Quorum.Publish(false, 1);
+        daemon.Quorum.PublishQuorumState(false, 1);
 
         Assert.Equal((1UL, false), ((await next).Revision, records.Current.Quorate));
         Assert.Equal((4UL, "00000000000000a1"), (daemon.Quorum.WatchRequests[^1].AfterRevision, daemon.Quorum.WatchRequests[^1].Boot));

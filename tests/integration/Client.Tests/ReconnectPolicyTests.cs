@@ -78,7 +78,7 @@ public sealed class ReconnectPolicyTests
     {
         var reconnect = new ReconnectPolicy(Options, new Random(7));
 
-        var delays = Enumerable.Range(0, InternalErrorSeries.AttemptsMax)
+        var delays = Enumerable.Range(0, InternalErrorRetryBudget.AttemptsMax)
             .Select(attempt => FailInternally(reconnect, TimeSpan.FromSeconds(3 * attempt)));
 
         Assert.Equal([true, true, true, true, false], delays.Select(delay => delay is not null));
@@ -115,7 +115,7 @@ public sealed class ReconnectPolicyTests
         var delay = reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value;
 
         using var timer = new CancellationTokenSource(delay);
-        Assert.InRange(delay, Delays.Longest / 2, Delays.Longest);
+        Assert.InRange(delay, Delays.MaxDelay / 2, Delays.MaxDelay);
     }
 
     private static TimeSpan? FailInternally(ReconnectPolicy reconnect, TimeSpan now)

@@ -7,9 +7,9 @@ namespace Membership.Client.Tests;
 /// <summary>Tests the SDK against real daemons as a remote client, with TCP and mutual TLS instead of a Unix socket.</summary>
 public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
 {
-    private const int Nodes = 2;
+    private const int NodeCount = 2;
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
-    private readonly LoopbackCluster _cluster = new(Nodes, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n");
+    private readonly LoopbackCluster _cluster = new(NodeCount, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n");
 
     public Task InitializeAsync()
     {
@@ -25,8 +25,8 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     public async Task Views_groups_and_messages_work_over_mutual_tls()
     {
         var files = _cluster.IssueClientCertificate("program");
-        await using var first = Client(1, files);
-        await using var second = Client(2, files);
+        await using var first = CreateRemoteClient(1, files);
+        await using var second = CreateRemoteClient(2, files);
 
         await using var views = first.WatchViewsAsync().GetAsyncEnumerator();
         Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
@@ -35,7 +35,7 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
         var receipt = await sending.SendAsync("over the wire"u8.ToArray(), V1.DeliveryLevel.Safe).WaitAsync(TestTimeout);
         var message = await FirstMessageAsync(reading);
 
-        Assert.Equal(Nodes, views.Current.Members.Count);
+        Assert.Equal(NodeCount, views.Current.Members.Count);
         Assert.Equal(("over the wire", receipt.Position, sending.Self), (message.Text, message.Position, message.Sender));
         Assert.Equal(0U, sending.Self.ProcessId);   // A remote client has no known process ID.
         Assert.Equal(["orders"], (await first.ListGroupsAsync()).Select(group => group.Name));
@@ -44,7 +44,7 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Group_over_mutual_tls_is_rejoined_after_its_daemon_was_killed()
     {
-        await using var client = Client(1, _cluster.IssueClientCertificate("program"));
+        await using var client = CreateRemoteClient(1, _cluster.IssueClientCertificate("program"));
         await using var group = await client.JoinAsync("orders").WaitAsync(TestTimeout);
 
         _cluster.Kill(1);
@@ -57,7 +57,7 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Certificate_without_the_required_role_is_denied_and_the_error_names_that_role()
     {
-        await using var client = Client(1, _cluster.IssueClientCertificate("reader"));
+        await using var client = CreateRemoteClient(1, _cluster.IssueClientCertificate("reader"));
 
         var status = await client.GetStatusAsync().WaitAsync(TestTimeout);
         var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(TestTimeout));
@@ -74,16 +74,16 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
         var other = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // A different CA with the same name.
         var authorities = Path.Combine(_cluster.Folder, "other.pem");
         await File.WriteAllTextAsync(authorities, other.CertificatePem);
-        await using var client = Client(1, files with { Authorities = authorities });
+        await using var client = CreateRemoteClient(1, files with { Authorities = authorities });
 
         var refused = await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync().WaitAsync(TestTimeout));
 
         Assert.Equal((MembershipReason.Denied, null), (refused.Reason, refused.Word));
     }
 
-    private MembershipClient Client(int node, TlsFiles files) => MembershipClient.Create(new MembershipClientOptions
+    private MembershipClient CreateRemoteClient(int node, TlsFiles files) => MembershipClient.Create(new MembershipClientOptions
     {
-        Endpoint = _cluster.Remote(node).GetLeftPart(UriPartial.Authority),
+        Endpoint = _cluster.GetRemoteApiUri(node).GetLeftPart(UriPartial.Authority),
         Tls = files,
         ConnectFor = TestTimeout,
         ReconnectDelayMin = TimeSpan.FromMilliseconds(20),

@@ -104,7 +104,7 @@ public sealed class ResourceTests
         await using var client = daemon.CreateClient();
         var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.StopAsync("mail").WaitAsync(TestTimeout));
 
-        daemon.WithResources = false;
+        daemon.HasResourceService = false;
         await daemon.DropConnectionsAsync();
         var older = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ListAsync().WaitAsync(TestTimeout));
 
@@ -124,8 +124,8 @@ public sealed class ResourceTests
     {
         var resource = new ResourceStatus { State = state, Owner = owner, Wanted = wanted };
 
-        Assert.Equal(settled, ResourceProgress.IsSettled(resource));
-        Assert.True(ResourceProgress.IsSettled(new ResourceStatus(resource) { Held = true }));
+        Assert.Equal(settled, ResourceConvergence.IsSettled(resource));
+        Assert.True(ResourceConvergence.IsSettled(new ResourceStatus(resource) { Held = true }));
     }
 
     [Theory]
@@ -134,7 +134,7 @@ public sealed class ResourceTests
     [InlineData(4, 1, true)]
     [InlineData(2, 9, false)]
     public void Table_with_a_higher_era_is_newer_regardless_of_its_log_position(ulong era, ulong position, bool includesChange) =>
-        Assert.Equal(includesChange, ResourceProgress.IncludesChange(new ResourceTable { Era = era, Place = position }, 3, 7));
+        Assert.Equal(includesChange, ResourceConvergence.IncludesChange(new ResourceTable { Era = era, Place = position }, 3, 7));
 
     private static async Task<ResourceTable> NextAsync(IAsyncEnumerator<ResourceTable> tables)
     {

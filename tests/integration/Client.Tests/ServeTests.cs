@@ -20,18 +20,18 @@ public sealed class ServeTests
         var call = await NextCallAsync(daemon);
 
         await call.StartAsync(7);
-        Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
+        Assert.Equal(7UL, (await call.NextRequestAsync()).Started.Hold);
         Assert.Equal(new FailoverHold("report", 7), await work.NextAsync());
         await call.StopAsync(7);
-        Assert.Equal(new ServeEnded { Hold = 7 }, (await call.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 7 }, (await call.NextRequestAsync()).Ended);
 
         await call.StartAsync(8);
-        Assert.Equal(8UL, (await call.NextAsync()).Started.Hold);
+        Assert.Equal(8UL, (await call.NextRequestAsync()).Started.Hold);
         await host.StopAsync();
 
-        Assert.Equal(new ServeEnded { Hold = 8, Withdraws = true }, (await call.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 8, Withdraws = true }, (await call.NextRequestAsync()).Ended);
         await call.WaitForCompletionAsync();
-        Assert.Equal((2, 2), (work.Started, work.Disposed));
+        Assert.Equal((2, 2), (work.StartedCount, work.DisposedCount));
     }
 
     [Fact]
@@ -46,11 +46,11 @@ public sealed class ServeTests
 
         call.LeaseDuration = TimeSpan.FromMilliseconds(200);
         await call.StartAsync(7);
-        Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
+        Assert.Equal(7UL, (await call.NextRequestAsync()).Started.Hold);
         call.LeaseDuration = null;
         await cancelled.Task.WaitAsync(TestTimeout);
 
-        Assert.Equal(new ServeEnded { Hold = 7, OutOfTime = true }, (await call.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 7, OutOfTime = true }, (await call.NextRequestAsync()).Ended);
         await stop.CancelAsync();
         await serving.WaitAsync(TestTimeout);
     }
@@ -67,7 +67,7 @@ public sealed class ServeTests
         call.LeaseDuration = TimeSpan.Zero;
         await call.StartAsync(7);
 
-        Assert.Equal(new ServeEnded { Hold = 7, OutOfTime = true }, (await call.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 7, OutOfTime = true }, (await call.NextRequestAsync()).Ended);
         await stop.CancelAsync();
         await serving.WaitAsync(TestTimeout);
     }
@@ -83,7 +83,7 @@ public sealed class ServeTests
         var call = await NextCallAsync(daemon);
         Assert.Equal(0UL, call.Offer.Hold);
         await call.StartAsync(7);
-        Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
+        Assert.Equal(7UL, (await call.NextRequestAsync()).Started.Hold);
 
         await daemon.DropConnectionsAsync();
         var next = await NextCallAsync(daemon);
@@ -91,7 +91,7 @@ public sealed class ServeTests
         Assert.Equal(7UL, next.Offer.Hold);
         Assert.False(cancelled.Task.IsCompleted);
         await next.StopAsync(7);
-        Assert.Equal(new ServeEnded { Hold = 7 }, (await next.NextAsync()).Ended);
+        Assert.Equal(new ServeEnded { Hold = 7 }, (await next.NextRequestAsync()).Ended);
         await stop.CancelAsync();
         await serving.WaitAsync(TestTimeout);
     }
@@ -101,11 +101,11 @@ public sealed class ServeTests
     {
         var minute = new ServeTime { Hold = 7, Sent = (ulong)TimeProvider.System.GetTimestamp(), RunMs = 60_000, EndMs = 60_000 };
         var begins = new TaskCompletionSource();
-        using var run = new ConsumerRun(new FailoverHold("report", 7), (_, token) => Task.WhenAll(Task.Delay(Timeout.Infinite, token), Task.Run(begins.SetResult, token)), Task.CompletedTask, static () => { }, TimeProvider.System);
+        using var run = new ConsumerResourceRun(new FailoverHold("report", 7), (_, token) => Task.WhenAll(Task.Delay(Timeout.Infinite, token), Task.Run(begins.SetResult, token)), Task.CompletedTask, static () => { }, TimeProvider.System);
 
         run.RenewLease(minute);
         await begins.Task.WaitAsync(TestTimeout);
-        run.Stop();
+        run.CancelForStopRequest();
         run.RenewLease(minute);
 
         await run.Completion.WaitAsync(TestTimeout);
@@ -116,14 +116,14 @@ public sealed class ServeTests
     {
         var previousRun = new TaskCompletionSource();
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var run = new ConsumerRun(new FailoverHold("report", 8), (_, _) => Task.CompletedTask, previousRun.Task, () => ready.TrySetResult(), TimeProvider.System);
+        using var run = new ConsumerResourceRun(new FailoverHold("report", 8), (_, _) => Task.CompletedTask, previousRun.Task, () => ready.TrySetResult(), TimeProvider.System);
         Assert.False(run.IsReadyToStart);
 
         previousRun.SetResult();
         await ready.Task.WaitAsync(TestTimeout);
 
         Assert.True(run.IsReadyToStart);
-        run.Stop();
+        run.CancelForStopRequest();
         await run.Completion.WaitAsync(TestTimeout);
     }
 
@@ -137,11 +137,11 @@ public sealed class ServeTests
         var call = await NextCallAsync(daemon);
 
         await call.StartAsync(7);
-        Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
-        Assert.Equal(new ServeEnded { Hold = 7, Failed = true, Reason = "the database is unavailable" }, (await call.NextAsync()).Ended);
+        Assert.Equal(7UL, (await call.NextRequestAsync()).Started.Hold);
+        Assert.Equal(new ServeEnded { Hold = 7, Failed = true, Reason = "the database is unavailable" }, (await call.NextRequestAsync()).Ended);
         await call.StartAsync(8);
-        Assert.Equal(8UL, (await call.NextAsync()).Started.Hold);
-        Assert.Equal(new ServeEnded { Hold = 8, Failed = true, Reason = "it returned without being asked to stop" }, (await call.NextAsync()).Ended);
+        Assert.Equal(8UL, (await call.NextRequestAsync()).Started.Hold);
+        Assert.Equal(new ServeEnded { Hold = 8, Failed = true, Reason = "it returned without being asked to stop" }, (await call.NextRequestAsync()).Ended);
 
         await stop.CancelAsync();
         await serving.WaitAsync(TestTimeout);
@@ -161,7 +161,7 @@ public sealed class ServeTests
         await host.StopAsync().WaitAsync(TestTimeout);
     }
 
-    private static async Task<ServeCall> NextCallAsync(FakeDaemon daemon) => await daemon.Resources.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+    private static async Task<FakeServeResourceCall> NextCallAsync(FakeDaemon daemon) => await daemon.Resources.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
     private static async Task RunUntilCancelledAsync(TaskCompletionSource cancelled, CancellationToken cancellationToken)
     {
@@ -173,7 +173,7 @@ public sealed class ServeTests
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddMembership(options => options.Endpoint = daemon.SocketPath);
-        builder.Services.AddSingleton(work).AddFailoverConsumer<Worker>(name);
+        builder.Services.AddSingleton(work).AddFailoverConsumer<SingleUseConsumer>(name);
         return builder.Build();
     }
 
@@ -184,9 +184,9 @@ public sealed class ServeTests
         private int _started;
         private int _disposed;
 
-        public int Started => _started;
+        public int StartedCount => _started;
 
-        public int Disposed => _disposed;
+        public int DisposedCount => _disposed;
 
         public void OnStarted(FailoverHold hold)
         {
@@ -200,7 +200,7 @@ public sealed class ServeTests
     }
 
     /// <summary>A consumer that runs only once. Starting the same instance again throws.</summary>
-    private sealed class Worker(WorkerLog work) : IFailoverConsumer, IDisposable
+    private sealed class SingleUseConsumer(WorkerLog work) : IFailoverConsumer, IDisposable
     {
         private bool _hasWorked;
 

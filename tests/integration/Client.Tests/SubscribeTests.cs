@@ -12,14 +12,14 @@ public sealed class SubscribeTests
     public async Task Subscription_resumes_after_lost_connections_without_gaps_or_duplicates(bool daemonSendsDuplicates)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.SendsDuplicates = daemonSendsDuplicates;
+        daemon.MembershipFake.SendsDuplicates = daemonSendsDuplicates;
         await using var client = daemon.CreateClient(options => options with { ConnectFor = TestTimeout });
         var received = new List<string>();
         var reading = ReadAsync(client, received, until: 60);
 
         for (int round = 0; round < 3; round++)
         {
-            for (int number = 0; number < 20; number++) daemon.Service.Deliver($"{(round * 20) + number}");
+            for (int number = 0; number < 20; number++) daemon.MembershipFake.Deliver($"{(round * 20) + number}");
             await daemon.DropConnectionsAsync();
         }
         await reading.WaitAsync(TestTimeout);
@@ -31,10 +31,10 @@ public sealed class SubscribeTests
     public async Task Client_fills_in_the_ring_id_and_incarnation_that_the_daemon_omitted()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.Deliver("a", ring: 1);
-        daemon.Service.Deliver("b", ring: 1);
-        daemon.Service.Deliver("c", ring: 2);
-        daemon.Service.Deliver("d", ring: 2);
+        daemon.MembershipFake.Deliver("a", ring: 1);
+        daemon.MembershipFake.Deliver("b", ring: 1);
+        daemon.MembershipFake.Deliver("c", ring: 2);
+        daemon.MembershipFake.Deliver("d", ring: 2);
         await using var client = daemon.CreateClient();
         await using var batches = client.SubscribeAsync().GetAsyncEnumerator();
 
@@ -49,14 +49,14 @@ public sealed class SubscribeTests
     public async Task Slow_subscriber_is_disconnected_with_a_position_to_resume_from()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.Deliver("1");
+        daemon.MembershipFake.Deliver("1");
         await using var client = daemon.CreateClient();
         await using var batches = client.SubscribeAsync().GetAsyncEnumerator();
         Assert.True(await batches.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 
         await daemon.StopAsync();
-        for (int number = 2; number <= 10; number++) daemon.Service.Deliver($"{number}");
-        daemon.Service.OverwrittenUpTo = 7;
+        for (int number = 2; number <= 10; number++) daemon.MembershipFake.Deliver($"{number}");
+        daemon.MembershipFake.LastOverwrittenPosition = 7;
         await daemon.ListenAsync();
         var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(async () => await batches.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 
@@ -72,7 +72,7 @@ public sealed class SubscribeTests
     public async Task Daemon_restart_ends_the_subscription_because_positions_start_over()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.Deliver("1");
+        daemon.MembershipFake.Deliver("1");
         await using var client = daemon.CreateClient();
         await using var batches = client.SubscribeAsync().GetAsyncEnumerator();
         Assert.True(await batches.MoveNextAsync().AsTask().WaitAsync(TestTimeout));

@@ -50,7 +50,7 @@ public sealed class TelemetryTests
         };
         ActivitySource.AddActivityListener(listener);
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.ClosedGroup = "traced-closed";
+        daemon.Groups.GroupThatRejectsJoins = "traced-closed";
         await using var client = daemon.CreateClient();
 
         await using var group = await client.JoinAsync("traced");

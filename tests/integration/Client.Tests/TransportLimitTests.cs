@@ -3,9 +3,9 @@ using Xunit;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests locks and groups at their documented limits, with real daemons, over both transports.</summary>
-public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixture<TransportCluster>, IDisposable
+public sealed class TransportLimitTests(DualTransportCluster cluster) : IClassFixture<DualTransportCluster>, IDisposable
 {
-    private const int Tasks = 300;
+    private const int TaskCount = 300;
     private const int MessageBytesMax = 16 << 20;
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
 
@@ -17,8 +17,8 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [MemberData(nameof(Transports))]
     public async Task Largest_lock_set_with_the_longest_names_and_values_is_handed_over_to_another_client(Transport transport)
     {
-        await using var first = cluster.Client(transport, 1);
-        await using var second = cluster.Client(transport, 2);
+        await using var first = cluster.CreateClient(transport, 1);
+        await using var second = cluster.CreateClient(transport, 2);
         var names = CreateNames($"together {transport}", LockClient.TogetherMax, LockClient.NameBytesMax);
         var value = Enumerable.Repeat((byte)7, HeldLock.ValueBytesMax).ToArray();
         var held = await first.Locks.AcquireAsync(names).WaitAsync(TestTimeout);
@@ -41,12 +41,12 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     public async Task Hundreds_of_tasks_contend_for_a_few_locks_without_overlap(Transport transport)
     {
         const int Rounds = 3;
-        await using var first = cluster.Client(transport, 1);
-        await using var second = cluster.Client(transport, 2);
+        await using var first = cluster.CreateClient(transport, 1);
+        await using var second = cluster.CreateClient(transport, 2);
         var names = CreateNames($"contended {transport}", 30);
         var (inside, tokens, entries) = (new int[names.Length], new ulong[names.Length], 0);
 
-        await Task.WhenAll(Enumerable.Range(0, Tasks).Select(task => Task.Run(async () =>
+        await Task.WhenAll(Enumerable.Range(0, TaskCount).Select(task => Task.Run(async () =>
         {
             for (var round = 0; round < Rounds; round++)
             {
@@ -60,17 +60,17 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
             }
         }))).WaitAsync(TestTimeout);
 
-        Assert.Equal(Tasks * Rounds, entries);
+        Assert.Equal(TaskCount * Rounds, entries);
     }
 
     [Theory]
     [MemberData(nameof(Transports))]
     public async Task Hundreds_of_readers_are_granted_in_one_burst(Transport transport)
     {
-        await using var client = cluster.Client(transport, 1);
+        await using var client = cluster.CreateClient(transport, 1);
         var name = $"read {transport}";
         var writer = await client.Locks.AcquireAsync(name).WaitAsync(TestTimeout);
-        var readers = Enumerable.Range(0, Tasks).Select(_ => client.Locks.AcquireReaderAsync(name)).ToList();
+        var readers = Enumerable.Range(0, TaskCount).Select(_ => client.Locks.AcquireReaderAsync(name)).ToList();
 
         await writer.DisposeAsync();
 
@@ -82,9 +82,9 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [MemberData(nameof(Transports))]
     public async Task A_hundred_thousand_locks_are_requested_at_the_same_time(Transport transport)
     {
-        await using var own = new TransportCluster(nodes: 1);
+        await using var own = new DualTransportCluster(nodes: 1);
         await own.InitializeAsync();
-        await using var client = own.Client(transport, 1);
+        await using var client = own.CreateClient(transport, 1);
         var canary = await client.Locks.AcquireAsync("canary").WaitAsync(TestTimeout);
 
         var calls = Enumerable.Range(0, 100).Select(call => client.Locks.AcquireAsync(CreateNames($"{call}", LockClient.TogetherMax)));
@@ -98,9 +98,9 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [MemberData(nameof(Transports))]
     public async Task Lock_request_above_the_ring_message_limit_is_rejected_without_losing_other_locks(Transport transport)
     {
-        await using var small = new TransportCluster(nodes: 1, "ring: { message_max: 64KiB }\n");
+        await using var small = new DualTransportCluster(nodes: 1, "ring: { message_max: 64KiB }\n");
         await small.InitializeAsync();
-        await using var client = small.Client(transport, 1);
+        await using var client = small.CreateClient(transport, 1);
         var fitting = await client.Locks.AcquireAsync(CreateNames("fits", LockClient.TogetherMax)).WaitAsync(TestTimeout);
 
         var refused = await Assert.ThrowsAsync<MembershipException>(
@@ -114,17 +114,17 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [Fact]
     public async Task A_joining_node_receives_a_lock_table_that_exceeds_the_rings_message_limit()
     {
-        await using var small = new TransportCluster(nodes: 3, "ring: { message_max: 8KiB }\n");
+        await using var small = new DualTransportCluster(nodes: 3, "ring: { message_max: 8KiB }\n");
         await small.InitializeAsync();
         small.Daemons.Kill(3);
         await small.Daemons.WaitForQuorateViewAsync();
-        await using var holder = small.Client(Transport.FastPath, 1);
-        var names = CreateNames("table", Tasks, LockClient.NameBytesMax);
+        await using var holder = small.CreateClient(Transport.FastPath, 1);
+        var names = CreateNames("table", TaskCount, LockClient.NameBytesMax);
         await Task.WhenAll(names.Select(name => holder.Locks.AcquireAsync(name))).WaitAsync(TestTimeout);
 
         small.Daemons.Start(3);
         await small.Daemons.WaitForQuorateViewAsync();
-        await using var newcomer = small.Client(Transport.FastPath, 3);
+        await using var newcomer = small.CreateClient(Transport.FastPath, 3);
 
         Assert.Null(await newcomer.Locks.TryAcquireAsync(names[0]));
     }
@@ -133,8 +133,8 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [MemberData(nameof(Transports))]
     public async Task Largest_group_message_is_delivered_between_small_ones_and_a_larger_one_is_rejected(Transport transport)
     {
-        await using var sender = cluster.Client(transport, 1);
-        await using var receiver = cluster.Client(transport, 2);
+        await using var sender = cluster.CreateClient(transport, 1);
+        await using var receiver = cluster.CreateClient(transport, 2);
         await using var reading = await receiver.JoinAsync($"large {transport}");
         await using var sending = await sender.JoinAsync(reading.Name, new GroupOptions { WithoutUpdates = true });
         byte[][] sent = [[1], new byte[MessageBytesMax], [2]];
@@ -153,9 +153,9 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     public async Task Hundreds_of_tasks_join_groups_with_the_longest_names_and_keep_their_order(Transport transport)
     {
         const int Messages = 10;
-        await using var client = cluster.Client(transport, 1);
+        await using var client = cluster.CreateClient(transport, 1);
 
-        var received = await Task.WhenAll(CreateNames($"group {transport}", Tasks, 255).Select(name => Task.Run(async () =>
+        var received = await Task.WhenAll(CreateNames($"group {transport}", TaskCount, 255).Select(name => Task.Run(async () =>
         {
             await using var group = await client.JoinAsync(name);
             var reading = group.ReadAllAsync().OfType<GroupUpdate.Message>().Take(Messages).ToListAsync().AsTask();
@@ -170,8 +170,8 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     [MemberData(nameof(Transports))]
     public async Task Election_standby_holding_a_lock_that_the_leader_wants_is_not_a_deadlock(Transport transport)
     {
-        await using var leader = cluster.Client(transport, 1);
-        await using var standby = cluster.Client(transport, 2);
+        await using var leader = cluster.CreateClient(transport, 1);
+        await using var standby = cluster.CreateClient(transport, 2);
         var (election, order) = ($"mailer {transport}", $"order {transport}");
         using var stop = new CancellationTokenSource();
         var leads = new TaskCompletionSource<HeldLock>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -11,14 +11,14 @@ public sealed class ViewWatchTests
     public async Task View_watch_starts_with_the_current_view_and_yields_every_later_view()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.InstallView();
-        daemon.Service.InstallView();
+        daemon.MembershipFake.InstallView();
+        daemon.MembershipFake.InstallView();
         await using var client = daemon.CreateClient();
         await using var views = client.WatchViewsAsync().GetAsyncEnumerator();
 
         Assert.Equal(2UL, await NextAsync(views));
-        daemon.Service.InstallView();
-        daemon.Service.InstallView();
+        daemon.MembershipFake.InstallView();
+        daemon.MembershipFake.InstallView();
 
         Assert.Equal(3UL, await NextAsync(views));
         Assert.Equal(4UL, await NextAsync(views));
@@ -30,8 +30,8 @@ public sealed class ViewWatchTests
     public async Task View_watch_resumes_after_a_lost_connection_without_gaps_or_duplicates(bool daemonSendsDuplicates)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.InstallView();
-        daemon.Service.SendsDuplicates = daemonSendsDuplicates;
+        daemon.MembershipFake.InstallView();
+        daemon.MembershipFake.SendsDuplicates = daemonSendsDuplicates;
         var changes = new List<ConnectionState>();
         await using var client = daemon.CreateClient(options => options with { ConnectionChanged = changes.Add });
         await using var views = client.WatchViewsAsync().GetAsyncEnumerator();
@@ -39,8 +39,8 @@ public sealed class ViewWatchTests
 
         await daemon.StopAsync();
         var next = NextAsync(views);
-        daemon.Service.InstallView();
-        daemon.Service.InstallView();
+        daemon.MembershipFake.InstallView();
+        daemon.MembershipFake.InstallView();
         await daemon.ListenAsync();
 
         Assert.Equal(2UL, await next);
@@ -54,19 +54,19 @@ public sealed class ViewWatchTests
     public async Task View_watch_continues_after_a_daemon_restart_resets_the_revision()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        for (int number = 0; number < 5; number++) daemon.Service.InstallView();
+        for (int number = 0; number < 5; number++) daemon.MembershipFake.InstallView();
         await using var client = daemon.CreateClient();
         await using var views = client.WatchViewsAsync().GetAsyncEnumerator();
         Assert.Equal(5UL, await NextAsync(views));
 
         var next = views.MoveNextAsync().AsTask();
         await daemon.RestartAsNewIncarnationAsync("00000000000000b2");
-        daemon.Service.InstallView();
+        daemon.MembershipFake.InstallView();
         Assert.True(await next.WaitAsync(TestTimeout));
 
         Assert.Equal("1.1.00000000", views.Current.Id);
         Assert.Equal(1UL, views.Current.Revision);
-        Assert.Equal("00000000000000a1", daemon.Service.WatchRequests[^1].Boot);
+        Assert.Equal("00000000000000a1", daemon.MembershipFake.WatchRequests[^1].Boot);
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class ViewWatchTests
         await using var views = client.WatchViewsAsync().GetAsyncEnumerator();
 
         var next = NextAsync(views);
-        daemon.Service.InstallView();
+        daemon.MembershipFake.InstallView();
         await daemon.ListenAsync();
 
         Assert.Equal(1UL, await next);

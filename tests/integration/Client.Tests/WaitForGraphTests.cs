@@ -56,7 +56,7 @@ public sealed class WaitForGraphTests
     {
         var all = new ListLocksResponse { Quorate = true, Locks = { Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1) } };
 
-        Assert.Contains(expected, WaitForGraph.Explain("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
+        Assert.Contains(expected, WaitForGraph.ExplainUnavailableLock("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
     }
 
     private static LockStatus Lock(string name, uint holder, params uint[] waiting) =>

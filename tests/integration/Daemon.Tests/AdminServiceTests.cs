@@ -12,8 +12,8 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Setting_a_nodes_votes_updates_votes_and_expected_votes_on_all_members()
     {
-        await using var daemons = await TestDaemons.StartAsync(3);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(3);
+        using var channel = daemons[0].OpenChannel();
         var admin = new Proto.AdminService.AdminServiceClient(channel);
         await WaitForQuorumStateAsync(daemons, state => state is { IsQuorate: true, Votes: 3 });
 
@@ -26,8 +26,8 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Invalid_vote_change_is_rejected_with_a_reason_and_changes_nothing()
     {
-        await using var daemons = await TestDaemons.StartAsync(3);
-        using var channel = daemons[1].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(3);
+        using var channel = daemons[1].OpenChannel();
         var admin = new Proto.AdminService.AdminServiceClient(channel);
         await WaitForQuorumStateAsync(daemons, state => state is { IsQuorate: true, Votes: 3 });
 
@@ -41,14 +41,14 @@ public sealed class AdminServiceTests
         Assert.Equal((StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED"), (tooFew.StatusCode, RichError.From(tooFew)?.Reason));
         Assert.Equal((StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED"), (tooMany.StatusCode, RichError.From(tooMany)?.Reason));
         Assert.Contains("would lose quorum", tooMany.Status.Detail, StringComparison.Ordinal);
-        Assert.All(daemons.All, daemon => Assert.Equal((3UL, 3UL), (daemon.QuorumStates.Current!.State.Votes, daemon.QuorumStates.Current.State.Expected)));
+        Assert.All(daemons.Nodes, daemon => Assert.Equal((3UL, 3UL), (daemon.QuorumStates.Current!.State.Votes, daemon.QuorumStates.Current.State.Expected)));
     }
 
     [Fact]
     public async Task Cancelling_wait_for_all_makes_every_member_quorate()
     {
-        await using var daemons = await TestDaemons.StartAsync(2, quorum: "{ mode: majority, wait_for_all: true }", absent: 1);
-        using var channel = daemons[1].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(2, quorum: "{ mode: majority, wait_for_all: true }", absent: 1);
+        using var channel = daemons[1].OpenChannel();
         await WaitForQuorumStateAsync(daemons, state => state is { IsQuorate: false, IsSynchronizing: false } && state.Members.Count(member => member.IsPresent) == 2);
         var before = daemons[0].QuorumStates.Current!.State.Reason;   // not null: the wait above saw a quorum state
 
@@ -61,8 +61,8 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Change_requested_from_a_node_that_has_left_fails_with_Unavailable()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
         await daemons[0].LeaveAsync();
 
         var refused = await Assert.ThrowsAsync<RpcException>(async () => await new Proto.AdminService.AdminServiceClient(channel).CancelWaitForAllAsync(new Proto.CancelWaitForAllRequest()));
@@ -73,21 +73,21 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Leave_request_returns_without_waiting_for_the_node_to_leave()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
 
         await new Proto.AdminService.AdminServiceClient(channel).LeaveAsync(new Proto.LeaveRequest());
 
-        await daemons[0].LeaveRequested.Task.WaitAsync(TestDaemons.Limit);
+        await daemons[0].LeaveRequested.Task.WaitAsync(InProcessCluster.WaitTimeout);
     }
 
     [Fact]
     public async Task Reload_reports_errors_with_line_and_column_and_applies_nothing()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
-        await File.AppendAllTextAsync(daemons[0].File, "timming: fast\n");
-        await TestDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 accepted {TestDaemon.Secret("k")}", $"2 active {TestDaemon.Secret("other")}");
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
+        await File.AppendAllTextAsync(daemons[0].ConfigurationPath, "timming: fast\n");
+        await InProcessDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 accepted {InProcessDaemon.DeriveKeySecret("k")}", $"2 active {InProcessDaemon.DeriveKeySecret("other")}");
 
         var response = await new Proto.AdminService.AdminServiceClient(channel).ReloadAsync(new Proto.ReloadRequest { Apply = true });
 
@@ -100,16 +100,16 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Reload_by_signal_loads_valid_keys_even_if_the_configuration_has_an_error()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        await File.AppendAllTextAsync(daemons[0].File, "timming: fast\n");
-        await TestDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 accepted {TestDaemon.Secret("k")}", $"2 active {TestDaemon.Secret("other")}");
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        await File.AppendAllTextAsync(daemons[0].ConfigurationPath, "timming: fast\n");
+        await InProcessDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 accepted {InProcessDaemon.DeriveKeySecret("k")}", $"2 active {InProcessDaemon.DeriveKeySecret("other")}");
         using var cancellation = new CancellationTokenSource();
         var signals = new ConfigurationSignals();
 
         await File.WriteAllTextAsync(daemons[0].Socket + "x", "");
         var running = new ReloadLoop(signals, daemons[0].Reload, daemons[0].Log).RunAsync(cancellation.Token);
         signals.RequestReload();
-        await daemons[0].Log.WaitForFirstLineAsync(6065).WaitAsync(TestDaemons.Limit);
+        await daemons[0].Log.WaitForFirstLineAsync(6065).WaitAsync(InProcessCluster.WaitTimeout);
         var configurationState = await daemons[0].Host.QueryAsync(ring => ring.Node.Configuration, cancellation.Token);
         await cancellation.CancelAsync();
         await running;
@@ -121,11 +121,11 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Reload_lists_differences_and_loads_new_keys_only_with_apply()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
         var admin = new Proto.AdminService.AdminServiceClient(channel);
-        await File.WriteAllTextAsync(daemons[0].File, (await File.ReadAllTextAsync(daemons[0].File)).Replace("timing: lan", "timing: fast", StringComparison.Ordinal));
-        await TestDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 accepted {TestDaemon.Secret("k")}", $"2 active {TestDaemon.Secret("other")}");
+        await File.WriteAllTextAsync(daemons[0].ConfigurationPath, (await File.ReadAllTextAsync(daemons[0].ConfigurationPath)).Replace("timing: lan", "timing: fast", StringComparison.Ordinal));
+        await InProcessDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 accepted {InProcessDaemon.DeriveKeySecret("k")}", $"2 active {InProcessDaemon.DeriveKeySecret("other")}");
 
         var preview = await admin.ReloadAsync(new Proto.ReloadRequest());
         var applied = await admin.ReloadAsync(new Proto.ReloadRequest { Apply = true });
@@ -141,11 +141,11 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Reload_applies_fence_devices_without_a_restart()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
         var admin = new Proto.AdminService.AdminServiceClient(channel);
-        var text = await File.ReadAllTextAsync(daemons[0].File);
-        await File.WriteAllTextAsync(daemons[0].File, text.Replace("id: 1,", "id: 1, fence: { agent: fence_ipmilan, ip: 10.0.9.1 },", StringComparison.Ordinal) + "fencing: { for_locks: true }\n");
+        var text = await File.ReadAllTextAsync(daemons[0].ConfigurationPath);
+        await File.WriteAllTextAsync(daemons[0].ConfigurationPath, text.Replace("id: 1,", "id: 1, fence: { agent: fence_ipmilan, ip: 10.0.9.1 },", StringComparison.Ordinal) + "fencing: { for_locks: true }\n");
 
         var preview = await admin.ReloadAsync(new Proto.ReloadRequest());
         await admin.ReloadAsync(new Proto.ReloadRequest { Apply = true });
@@ -159,9 +159,9 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Reload_rejects_a_new_id_for_a_running_node()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
-        using var channel = daemons[0].Connect();
-        await File.WriteAllTextAsync(daemons[0].File, (await File.ReadAllTextAsync(daemons[0].File)).Replace("id: 2", "id: 7", StringComparison.Ordinal));
+        await using var daemons = await InProcessCluster.StartAsync(2);
+        using var channel = daemons[0].OpenChannel();
+        await File.WriteAllTextAsync(daemons[0].ConfigurationPath, (await File.ReadAllTextAsync(daemons[0].ConfigurationPath)).Replace("id: 2", "id: 7", StringComparison.Ordinal));
 
         var response = await new Proto.AdminService.AdminServiceClient(channel).ReloadAsync(new Proto.ReloadRequest { Apply = true, Everywhere = true });
 
@@ -172,13 +172,13 @@ public sealed class AdminServiceTests
     [Fact]
     public async Task Reload_rejects_removing_a_key_that_other_nodes_still_use()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(2);
+        using var channel = daemons[0].OpenChannel();
         var admin = new Proto.AdminService.AdminServiceClient(channel);
 
-        await TestDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"2 active {TestDaemon.Secret("other")}");
+        await InProcessDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"2 active {InProcessDaemon.DeriveKeySecret("other")}");
         var refused = await admin.ReloadAsync(new Proto.ReloadRequest { Apply = true });
-        await TestDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 active {TestDaemon.Secret("k")}", $"2 accepted {TestDaemon.Secret("other")}");
+        await InProcessDaemon.WriteKeysAsync(GetKeyFilePath(daemons[0]), $"1 active {InProcessDaemon.DeriveKeySecret("k")}", $"2 accepted {InProcessDaemon.DeriveKeySecret("other")}");
         var accepted = await admin.ReloadAsync(new Proto.ReloadRequest { Apply = true });
 
         Assert.Contains("does not contain key 1, which is still in use by n2", Assert.Single(refused.Mistakes).Message, StringComparison.Ordinal);
@@ -186,10 +186,10 @@ public sealed class AdminServiceTests
         Assert.Equal(2, daemons[0].Reload.Keys.Count);
     }
 
-    private static string GetKeyFilePath(TestDaemon daemon) => Path.Combine(Path.GetDirectoryName(daemon.File)!, "k");   // the path includes a directory
+    private static string GetKeyFilePath(InProcessDaemon daemon) => Path.Combine(Path.GetDirectoryName(daemon.ConfigurationPath)!, "k");   // the path includes a directory
 
-    private static async Task WaitForQuorumStateAsync(TestDaemons daemons, Func<Quorum.QuorumState, bool> condition)
+    private static async Task WaitForQuorumStateAsync(InProcessCluster daemons, Func<Quorum.QuorumState, bool> condition)
     {
-        foreach (var daemon in daemons.All) await daemon.QuorumStates.WaitUntilAsync(() => daemon.QuorumStates.Current is { } quorum && condition(quorum.State), TestDaemons.Limit);
+        foreach (var daemon in daemons.Nodes) await daemon.QuorumStates.WaitUntilAsync(() => daemon.QuorumStates.Current is { } quorum && condition(quorum.State), InProcessCluster.WaitTimeout);
     }
 }

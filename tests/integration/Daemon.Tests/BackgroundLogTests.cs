@@ -19,7 +19,7 @@ public sealed class BackgroundLogTests : IDisposable
     private readonly InvalidOperationException _bug = new("a bug");
     private readonly IDisposable _watch;
 
-    public BackgroundLogTests() => _watch = BackgroundLog.Watch(_log, _stop, static exception => exception is TimeoutException);
+    public BackgroundLogTests() => _watch = BackgroundTaskSupervisor.SubscribeToFailures(_log, _stop, static exception => exception is TimeoutException);
 
     public void Dispose() => _watch.Dispose();
 
@@ -31,16 +31,16 @@ public sealed class BackgroundLogTests : IDisposable
 
         work.SetException(_bug);
 
-        await _log.Logged(_bug).WaitAsync(TimeSpan.FromMinutes(1));
+        await _log.WaitUntilLoggedAsync(_bug).WaitAsync(TimeSpan.FromMinutes(1));
         Assert.False(_stop.Task.IsCompleted);
     }
 
     [Fact]
     public void An_essential_task_that_fails_stops_the_process()
     {
-        Task.FromException(_bug).StopOnFailure("a loop");
+        Task.FromException(_bug).StopProcessOnFailure("a loop");
 
-        Assert.True(_log.Logged(_bug).IsCompleted);
+        Assert.True(_log.WaitUntilLoggedAsync(_bug).IsCompleted);
         Assert.Same(_bug, _stop.Task.Exception?.InnerException);
     }
 
@@ -50,10 +50,10 @@ public sealed class BackgroundLogTests : IDisposable
         var (lost, shutdown) = (new IOException("connection reset"), new TimeoutException());
 
         Task.FromException(lost).LogOnFailure("a read");
-        Task.FromException(shutdown).StopOnFailure("a loop");
-        Task.FromCanceled(new CancellationToken(true)).StopOnFailure("a loop");
+        Task.FromException(shutdown).StopProcessOnFailure("a loop");
+        Task.FromCanceled(new CancellationToken(true)).StopProcessOnFailure("a loop");
 
-        Assert.Equal((false, false, false), (_log.Logged(lost).IsCompleted, _log.Logged(shutdown).IsCompleted, _stop.Task.IsCompleted));
+        Assert.Equal((false, false, false), (_log.WaitUntilLoggedAsync(lost).IsCompleted, _log.WaitUntilLoggedAsync(shutdown).IsCompleted, _stop.Task.IsCompleted));
     }
 
     [Fact]
@@ -61,30 +61,30 @@ public sealed class BackgroundLogTests : IDisposable
     {
         _stop.SetResult("SIGTERM");
 
-        await BackgroundLog.SuperviseAsync(Task.FromException(_bug), _stop);
+        await BackgroundTaskSupervisor.SuperviseAsync(Task.FromException(_bug), _stop);
 
-        Assert.True(_log.Logged(_bug).IsCompleted);
+        Assert.True(_log.WaitUntilLoggedAsync(_bug).IsCompleted);
     }
 
     [Fact]
     public void A_failed_task_that_nobody_observed_is_logged_when_it_is_collected()
     {
-        Abandon(_bug);
+        AbandonFaultedTask(_bug);
 
         GC.Collect();
         GC.WaitForPendingFinalizers();
 
-        Assert.True(_log.Logged(_bug).IsCompleted);
+        Assert.True(_log.WaitUntilLoggedAsync(_bug).IsCompleted);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static void Abandon(Exception exception) => _ = Task.FromException(exception);
+    private static void AbandonFaultedTask(Exception exception) => _ = Task.FromException(exception);
 
     private sealed class ErrorLog : ILogger
     {
         private readonly ConcurrentDictionary<Exception, TaskCompletionSource> _errors = new();
 
-        public Task Logged(Exception exception) => GetCompletionSource(exception).Task;
+        public Task WaitUntilLoggedAsync(Exception exception) => GetCompletionSource(exception).Task;
 
         public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 

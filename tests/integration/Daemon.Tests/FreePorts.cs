@@ -7,20 +7,20 @@ namespace Membership.Daemon.Tests;
 /// <remarks>The ports are below the kernel's ephemeral range (32768 to 60999, see ip(7)), and each is given to only one test of this process.</remarks>
 internal static class FreePorts
 {
-    private const int First = 20000;
-    private const int Count = 12000;
+    private const int FirstPort = 20000;
+    private const int PortCount = 12000;
 
-    private static int _lastOffset = Random.Shared.Next(Count);   // a random start makes collisions between test processes rare; each also probes the port
+    private static int _lastOffset = Random.Shared.Next(PortCount);   // a random start makes collisions between test processes rare; each also probes the port
 
     /// <summary>Returns an endpoint on the given address whose port is free for both UDP and TCP.</summary>
-    public static IPEndPoint Next(IPAddress address)
+    public static IPEndPoint AllocateEndpoint(IPAddress address)
     {
-        for (var tried = 0; tried < Count; tried++)
+        for (var tried = 0; tried < PortCount; tried++)
         {
-            var candidate = new IPEndPoint(address, First + (int)((uint)Interlocked.Increment(ref _lastOffset) % Count));
+            var candidate = new IPEndPoint(address, FirstPort + (int)((uint)Interlocked.Increment(ref _lastOffset) % PortCount));
             if (CanBind(candidate, SocketType.Dgram, ProtocolType.Udp) && CanBind(candidate, SocketType.Stream, ProtocolType.Tcp)) return candidate;
         }
-        throw new InvalidOperationException($"{address} has no free port from {First} to {First + Count - 1}");
+        throw new InvalidOperationException($"{address} has no free port from {FirstPort} to {FirstPort + PortCount - 1}");
     }
 
     private static bool CanBind(IPEndPoint endpoint, SocketType type, ProtocolType protocol)

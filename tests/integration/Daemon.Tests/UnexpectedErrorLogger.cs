@@ -6,19 +6,19 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Tests;
 
 /// <summary>
-/// The logger for an in-process server. Forwards each log message, with its exception, to <see cref="UnexpectedErrors"/>.
+/// The logger for an in-process server. Forwards each log message, with its exception, to <see cref="UnexpectedErrorCollector"/>.
 /// </summary>
-internal sealed class UnexpectedErrorLogger(UnexpectedErrors errors) : ILoggerProvider, ILogger
+internal sealed class UnexpectedErrorLogger(UnexpectedErrorCollector errors) : ILoggerProvider, ILogger
 {
     /// <summary>Creates a logger factory with the same log filters as a real daemon.</summary>
-    public static ILoggerFactory Create(UnexpectedErrors errors) => LoggerFactory.Create(logging =>
+    public static ILoggerFactory Create(UnexpectedErrorCollector errors) => LoggerFactory.Create(logging =>
     {
         LogSetup.AddFilters(logging, LogLevel.Warning);
         logging.AddProvider(new UnexpectedErrorLogger(errors));
     });
 
     /// <summary>Waits for a ring thread to exit and inspects the exit message that a real daemon would log.</summary>
-    public static async Task InspectExitAsync(RingHost host, UnexpectedErrors errors) => errors.Inspect((await host.Completion).Message);
+    public static async Task InspectExitAsync(RingHost host, UnexpectedErrorCollector errors) => errors.InspectLogLine((await host.Completion).Message);
 
     public ILogger CreateLogger(string categoryName) => this;
 
@@ -28,7 +28,7 @@ internal sealed class UnexpectedErrorLogger(UnexpectedErrors errors) : ILoggerPr
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter) =>
-        errors.Inspect($"[{eventId.Id}] {formatter(state, exception)} {exception}");
+        errors.InspectLogLine($"[{eventId.Id}] {formatter(state, exception)} {exception}");
 
     public void Dispose()
     {

@@ -19,12 +19,12 @@ public sealed class UnexpectedErrorsTests
     [InlineData(false, "2026-01-01T00:00:00.000Z dbug: Kestrel[19] reset System.IO.IOException: x    at System.Net.Sockets.Socket.Read()")]
     [InlineData(false, "2026-01-01T00:00:00.000Z fail: Membership.Daemon[6010] the disk is full; listening at 127.0.0.1:6900")]
     public void Unexpected_exceptions_are_recognized_in_every_log_format(bool isReport, string line) =>
-        Assert.Equal(isReport, UnexpectedErrors.IsReportedIn(line));
+        Assert.Equal(isReport, UnexpectedErrorCollector.IsErrorReport(line));
 
     [Fact]
     public async Task An_exception_in_a_service_fails_the_test()
     {
-        var errors = new UnexpectedErrors();
+        var errors = new UnexpectedErrorCollector();
 
         await CallFailingServiceAsync(errors);
 
@@ -35,7 +35,7 @@ public sealed class UnexpectedErrorsTests
     [Fact]
     public async Task An_expected_exception_is_allowed_but_must_occur()
     {
-        var errors = new UnexpectedErrors();
+        var errors = new UnexpectedErrorCollector();
         errors.Expect(nameof(DivideByZeroException));
         await CallFailingServiceAsync(errors);
         errors.ThrowIfAny();
@@ -48,18 +48,18 @@ public sealed class UnexpectedErrorsTests
     [Fact]
     public void Expecting_an_exception_covers_its_whole_stack_trace_but_no_other_exception()
     {
-        var errors = new UnexpectedErrors();
+        var errors = new UnexpectedErrorCollector();
         errors.Expect("IOException");
         string[] log = ["stopped; please report it:", "System.IO.IOException: x", "   at Membership.Keeper.Run()",
             "[6900] OverflowException"];
-        foreach (var line in log) errors.Inspect(line);
+        foreach (var line in log) errors.InspectLogLine(line);
 
         var failure = Assert.Throws<InvalidOperationException>(errors.ThrowIfAny);
 
         Assert.Equal("A program logged an unexpected exception: [6900] OverflowException", failure.Message);
     }
 
-    private static async Task CallFailingServiceAsync(UnexpectedErrors errors)
+    private static async Task CallFailingServiceAsync(UnexpectedErrorCollector errors)
     {
         var directory = Directory.CreateTempSubdirectory("membership-errors-");
         try

@@ -13,11 +13,11 @@ namespace Membership.Daemon.Tests;
 /// <summary>Tests how the daemon's components work together, using an in-process single-node daemon started from a command line.</summary>
 public sealed class WholeDaemonTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-whole-");
-    private readonly int _tcpPort = FreePorts.Next(IPAddress.Loopback).Port;
-    private readonly int _httpPort = FreePorts.Next(IPAddress.Loopback).Port;
+    private readonly int _tcpPort = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
+    private readonly int _httpPort = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
     private Task<int> _daemon = null!;   // these are set by InitializeAsync
     private GrpcChannel _localChannel = null!;
 
@@ -34,13 +34,13 @@ public sealed class WholeDaemonTests : IAsyncLifetime
             cluster: lab
             key_file: k
             timing: fast
-            nodes: [{ name: n1, id: 1, links: ["127.0.0.1:{{FreePorts.Next(IPAddress.Loopback).Port}}"] }]
+            nodes: [{ name: n1, id: 1, links: ["127.0.0.1:{{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}}"] }]
             api: { tcp: "127.0.0.1:{{_tcpPort}}", tls: { ca: ca.pem, certificate: node.pem, key: node.key } }
             """);
         _daemon = DaemonProcess.RunAsync(CommandLine.Parse(
             ["--config", GetPath("m.yaml"), "--node", "n1", "--state-dir", GetPath("state"), "--socket", GetPath("api.sock"), "--page", $"127.0.0.1:{_httpPort}", "--log-level", "error"]));
         _localChannel = UnixChannel.Open(GetPath("api.sock"));
-        using var limit = new CancellationTokenSource(Limit);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         while (!await IsListeningAsync())
         {
             if (_daemon.IsCompleted) await _daemon;   // rethrows the startup error
@@ -51,7 +51,7 @@ public sealed class WholeDaemonTests : IAsyncLifetime
     public async Task DisposeAsync()
     {
         await AdminClient.LeaveAsync(new LeaveRequest());
-        Assert.Equal(ExitCode.Ok, await _daemon.WaitAsync(Limit));
+        Assert.Equal(ExitCode.Ok, await _daemon.WaitAsync(WaitTimeout));
         _localChannel.Dispose();
         _directory.Delete(true);
     }
@@ -85,14 +85,14 @@ public sealed class WholeDaemonTests : IAsyncLifetime
     /// <summary>Returns the lines of one metric from the daemon's /metrics endpoint.</summary>
     private async Task<IEnumerable<string>> GetMetricLinesAsync(string name)
     {
-        using var page = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_httpPort}"), Timeout = Limit };
+        using var page = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{_httpPort}"), Timeout = WaitTimeout };
         var text = await page.GetStringAsync(new Uri("metrics", UriKind.Relative));
         return text.Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal));
     }
 
     private void IssueCertificate(IssuedCertificate authority, CertificateUse use, string name, string[] alternativeNames)
     {
-        var issued = Access.AccessServer.Issue(authority, use, name, alternativeNames);
+        var issued = Access.AccessControlTestServer.IssueCertificate(authority, use, name, alternativeNames);
         Write($"{name}.pem", issued.CertificatePem);
         Write($"{name}.key", issued.KeyPem);
     }

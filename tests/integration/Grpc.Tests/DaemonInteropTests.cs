@@ -25,19 +25,19 @@ public sealed class DaemonInteropTests : IAsyncLifetime, IAsyncDisposable
 
     [InteropAsOtherUserFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_uses_a_daemon_over_its_socket() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.Grpcio, "daemon.py", $"unix:{_cluster.Socket(1)}", NobodyUserId);
+        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.Grpcio, "daemon.py", $"unix:{_cluster.GetSocketPath(1)}", NobodyUserId);
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_uses_a_daemon_over_mutual_tls() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.Grpcio, "daemon.py", [_cluster.Remote(1).Authority, CurrentUser, .. CreateClientTlsFiles()]);
+        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.Grpcio, "daemon.py", [_cluster.GetRemoteApiUri(1).Authority, CurrentUser, .. CreateClientTlsFiles()]);
 
     [InteropAsOtherUserFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_uses_a_daemon_over_its_socket() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", $"unix:{_cluster.Socket(1)}", InteropScript.ProtoDirectory, NobodyUserId);
+        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", $"unix:{_cluster.GetSocketPath(1)}", InteropScript.ProtoDirectory, NobodyUserId);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_uses_a_daemon_over_mutual_tls() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", [_cluster.Remote(1).Authority, InteropScript.ProtoDirectory, CurrentUser, .. CreateClientTlsFiles()]);
+        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", [_cluster.GetRemoteApiUri(1).Authority, InteropScript.ProtoDirectory, CurrentUser, .. CreateClientTlsFiles()]);
 
     private string[] CreateClientTlsFiles()
     {

@@ -14,34 +14,34 @@ public sealed class InteropTests
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_calls_the_dotnet_server_over_a_unix_socket() =>
-        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", $"unix:{server.SocketPath}"], PythonCases);
+        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", $"unix:{server.SocketPath}"], PythonCaseCount);
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_calls_the_dotnet_server_over_tcp() =>
-        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TcpAddress.Authority], PythonCases);
+        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TcpAddress.Authority], PythonCaseCount);
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_calls_the_dotnet_server_over_mutual_tls() =>
-        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TlsAddress.Authority, .. GetClientTlsFiles(server)], PythonCases);
+        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TlsAddress.Authority, .. GetClientTlsFiles(server)], PythonCaseCount);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_calls_the_dotnet_server_over_a_unix_socket() =>
-        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", $"unix:{server.SocketPath}", InteropScript.ProtoDirectory], NodeCases);
+        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", $"unix:{server.SocketPath}", InteropScript.ProtoDirectory], NodeJsCaseCount);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_calls_the_dotnet_server_over_tcp() =>
-        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TcpAddress.Authority, InteropScript.ProtoDirectory], NodeCases);
+        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TcpAddress.Authority, InteropScript.ProtoDirectory], NodeJsCaseCount);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_calls_the_dotnet_server_over_mutual_tls() =>
-        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TlsAddress.Authority, InteropScript.ProtoDirectory, .. GetClientTlsFiles(server)], NodeCases);
+        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TlsAddress.Authority, InteropScript.ProtoDirectory, .. GetClientTlsFiles(server)], NodeJsCaseCount);
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public async Task Grpcio_without_a_client_certificate_fails_the_tls_handshake()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
 
-        using var client = InteropInterpreter.Start(GrpcImplementation.Grpcio, "client.py", server.TlsAddress.Authority, server.ClientFiles.Authorities);
+        using var client = InteropInterpreter.Start(GrpcImplementation.Grpcio, "client.py", server.TlsAddress.Authority, server.ClientTlsFiles.Authorities);
         client.StandardInput.Close();
         string errorOutput = await client.StandardError.ReadToEndAsync().WaitAsync(WaitLimit);
         await client.WaitForExitAsync().WaitAsync(WaitLimit);
@@ -65,7 +65,7 @@ public sealed class InteropTests
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(Method("Unary", MethodType.Unary), null, default, "fail"));
         Assert.Equal((StatusCode.FailedPrecondition, "größer\n漢字 50%"), (failure.StatusCode, failure.Status.Detail));
-        Assert.Equal([1, 250], failure.Trailers.GetValueBytes(ProbeService.DetailsKey));
+        Assert.Equal([1, 250], failure.Trailers.GetValueBytes(TestGrpcService.DetailsKey));
 
         using var produce = invoker.AsyncServerStreamingCall(Method("Produce", MethodType.ServerStreaming), null, default, "");
         int received = 0;
@@ -87,10 +87,10 @@ public sealed class InteropTests
         await server.WaitForExitAsync().WaitAsync(WaitLimit);
     }
 
-    private const int PythonCases = 20;
-    private const int NodeCases = 13;
+    private const int PythonCaseCount = 20;
+    private const int NodeJsCaseCount = 13;
 
-    private static string[] GetClientTlsFiles(ProbeServer server) => [server.ClientFiles.Authorities, server.ClientFiles.Certificate, server.ClientFiles.Key];
+    private static string[] GetClientTlsFiles(TestGrpcServer server) => [server.ClientTlsFiles.Authorities, server.ClientTlsFiles.Certificate, server.ClientTlsFiles.Key];
 
     private static Method<string, string> Method(string name, MethodType type)
     {
@@ -98,11 +98,11 @@ public sealed class InteropTests
         return new Method<string, string>(type, "foreign.Probe", name, marshaller, marshaller);
     }
 
-    private static async Task RunAsync(GrpcImplementation implementation, Func<ProbeServer, string[]> command, int cases)
+    private static async Task RunAsync(GrpcImplementation implementation, Func<TestGrpcServer, string[]> command, int cases)
     {
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
         health.SetStatus(HealthNames.Live, global::Grpc.Health.V1.HealthCheckResponse.Types.ServingStatus.Serving);
-        await using var server = await ProbeServer.StartAsync(map: endpoints =>
+        await using var server = await TestGrpcServer.StartAsync(map: endpoints =>
         {
             endpoints.MapGrpcService(health);
             endpoints.MapGrpcReflection(Membership.Grpc.Tests.Protos.ProbeReflection.Descriptor.Services);

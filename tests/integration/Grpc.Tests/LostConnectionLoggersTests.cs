@@ -16,7 +16,7 @@ public class LostConnectionLoggersTests
     public void Only_a_lost_connection_in_Kestrel_is_lowered_to_debug(string category, SocketError error, LogLevel expected)
     {
         using var recorder = new LevelRecorder();
-        using var loggers = new LostConnectionLoggers(recorder);
+        using var loggers = new LostConnectionLoggerFactory(recorder);
         var failure = new IOException("The write operation failed.", new SocketException((int)error));
 
         loggers.CreateLogger(category).Log(LogLevel.Error, default, "", failure, static (text, _) => text);

@@ -31,7 +31,7 @@ public sealed class MalformedRequestTests
     [MemberData(nameof(BadBodies), DisableDiscoveryEnumeration = true)]   // test discovery would serialize 4 MiB as text, which takes 3 GiB and a minute
     public async Task Malformed_body_gets_an_error_status_and_other_calls_on_the_connection_continue(string description, byte[] body, StatusCode expected)
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
 
         var status = await connection.SendAsync(body);
@@ -43,7 +43,7 @@ public sealed class MalformedRequestTests
     [Fact]
     public async Task Unknown_compression_returns_unimplemented_and_lists_the_supported_encodings()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
 
         using var response = await connection.RequestAsync(Frame(1, [1]), ("grpc-encoding", "brotli"));
@@ -59,7 +59,7 @@ public sealed class MalformedRequestTests
     [InlineData(1, 200_000)]
     public async Task Metadata_above_the_limit_is_resource_exhausted(int fields, int bytes)
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
 
         using var response = await connection.RequestAsync(Frame(0, []), [.. Enumerable.Range(0, fields).Select(number => ($"x-{number}", new string('a', bytes)))]);
@@ -75,7 +75,7 @@ public sealed class MalformedRequestTests
     [InlineData("te", "gzip")]
     public async Task Invalid_header_values_do_not_fail_the_call(string name, string value)
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
 
         using var response = await connection.RequestAsync(Frame(0, []), (name, value));
@@ -87,7 +87,7 @@ public sealed class MalformedRequestTests
     [Fact]
     public async Task Non_grpc_request_is_rejected_with_an_http_error()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
 
         using var response = await connection.RequestAsync([1, 2], "text/html");
@@ -99,7 +99,7 @@ public sealed class MalformedRequestTests
     [Fact]
     public async Task Random_corrupt_bodies_each_get_a_status_and_other_calls_on_the_connection_continue()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
         var random = new Random(Seed);
 
@@ -144,13 +144,13 @@ public sealed class MalformedRequestTests
     /// <summary>One HTTP/2 connection that carries a healthy duplex call, alongside which a test sends raw requests.</summary>
     private sealed class SharedConnection : IDisposable
     {
-        private readonly ProbeServer _server;
+        private readonly TestGrpcServer _server;
         private readonly HttpMessageInvoker _http;
         private readonly GrpcChannel _channel;
         private readonly AsyncDuplexStreamingCall<Order, Reply> _healthyCall;
         private int _messageCount;
 
-        private SharedConnection(ProbeServer server)
+        private SharedConnection(TestGrpcServer server)
         {
             _server = server;
             var handler = new SocketsHttpHandler { EnableMultipleHttp2Connections = false };
@@ -159,7 +159,7 @@ public sealed class MalformedRequestTests
             _healthyCall = new Probe.ProbeClient(_channel).Talk();
         }
 
-        public static async Task<SharedConnection> StartAsync(ProbeServer server)
+        public static async Task<SharedConnection> StartAsync(TestGrpcServer server)
         {
             var connection = new SharedConnection(server);
             await connection.AssertHealthyAsync();

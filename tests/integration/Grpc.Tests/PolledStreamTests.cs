@@ -11,7 +11,7 @@ public sealed class PolledStreamTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("membership-polled.");
     private readonly Socket _local = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly Socket _peer;
-    private readonly PolledStream _stream;
+    private readonly DedicatedThreadSocketStream _stream;
 
     public PolledStreamTests()
     {
@@ -21,7 +21,7 @@ public sealed class PolledStreamTests : IDisposable
         listener.Listen();
         _local.Connect(address);
         _peer = listener.Accept();
-        _stream = new PolledStream(_local);
+        _stream = new DedicatedThreadSocketStream(_local);
     }
 
     [Fact]

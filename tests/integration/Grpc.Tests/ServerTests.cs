@@ -22,10 +22,10 @@ public sealed class ServerTests
     [InlineData(Transport.Tcp)]
     public async Task Gzip_works_in_both_directions(Transport transport)
     {
-        await using var server = await ProbeServer.StartAsync(new GrpcServerOptions { CompressReplies = true });
+        await using var server = await TestGrpcServer.StartAsync(new GrpcServerOptions { CompressReplies = true });
         var order = new Order { Text = "zipped", Payload = ByteString.CopyFrom(new byte[3 << 20]), ReplyBytes = 2 << 20 };
 
-        var reply = await server.Client(transport).UnaryAsync(order, GzipRequestHeaders);
+        var reply = await server.CreateClient(transport).UnaryAsync(order, GzipRequestHeaders);
 
         Assert.Equal(3UL << 20, reply.Count);
         Assert.Equal(2 << 20, reply.Payload.Length);
@@ -35,10 +35,10 @@ public sealed class ServerTests
     [Fact]
     public async Task Small_request_that_inflates_beyond_the_limit_is_refused()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         var order = new Order { Payload = ByteString.CopyFrom(new byte[64 << 20]) };
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(order, GzipRequestHeaders));
+        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(order, GzipRequestHeaders));
 
         Assert.Equal(StatusCode.ResourceExhausted, failure.StatusCode);
         Assert.Contains("exceeds the maximum", failure.Status.Detail, StringComparison.Ordinal);
@@ -47,9 +47,9 @@ public sealed class ServerTests
     [Fact]
     public async Task Reply_that_inflates_beyond_the_limit_is_refused_by_the_client()
     {
-        await using var server = await ProbeServer.StartAsync(new GrpcServerOptions { CompressReplies = true });
+        await using var server = await TestGrpcServer.StartAsync(new GrpcServerOptions { CompressReplies = true });
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(new Order { ReplyBytes = 64 << 20 }));
+        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(new Order { ReplyBytes = 64 << 20 }));
 
         Assert.Equal(StatusCode.ResourceExhausted, failure.StatusCode);
         Assert.Contains("exceeds the maximum", failure.Status.Detail, StringComparison.Ordinal);
@@ -59,12 +59,12 @@ public sealed class ServerTests
     public async Task Shutdown_ends_streams_with_unavailable_and_lets_unary_calls_finish()
     {
         var service = new SlowService();
-        await using var server = await ProbeServer.StartAsync(service);
-        using var stream = server.Client().Produce(new Order { Count = 1, Wait = true });
+        await using var server = await TestGrpcServer.StartAsync(service);
+        using var stream = server.CreateClient().Produce(new Order { Count = 1, Wait = true });
         Assert.True(await stream.ResponseStream.MoveNext(CancellationToken.None));
-        using var talk = server.Client().Talk();
+        using var talk = server.CreateClient().Talk();
         await talk.ResponseHeadersAsync.WaitAsync(WaitLimit);
-        using var unary = server.Client().UnaryAsync(new Order { Text = "finished" });
+        using var unary = server.CreateClient().UnaryAsync(new Order { Text = "finished" });
         await service.UnaryStarted.Task.WaitAsync(WaitLimit);
 
         var stopped = server.Server.StopAsync(CancellationToken.None);
@@ -78,7 +78,7 @@ public sealed class ServerTests
         Assert.True(streamEnd.StatusCode == StatusCode.Unavailable, streamEnd.ToString());
         Assert.True(talkEnd.StatusCode == StatusCode.Unavailable, talkEnd.ToString());
         Assert.Contains("shutting down", streamEnd.Status.Detail, StringComparison.Ordinal);
-        var later = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(new Order()));
+        var later = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(new Order()));
         Assert.Equal(StatusCode.Unavailable, later.StatusCode);
     }
 
@@ -88,8 +88,8 @@ public sealed class ServerTests
     public async Task Revoked_stream_ends_with_the_given_status_even_if_the_client_is_not_reading(bool withToken)
     {
         var service = new FloodingService(withToken);
-        await using var server = await ProbeServer.StartAsync(service);
-        using var flood = server.Client().Produce(new Order());
+        await using var server = await TestGrpcServer.StartAsync(service);
+        using var flood = server.CreateClient().Produce(new Order());
         var call = await service.Blocked.Task.WaitAsync(WaitLimit);
 
         call.Revoke(new Status(StatusCode.PermissionDenied, "no longer"));
@@ -113,10 +113,10 @@ public sealed class ServerTests
             Assert.Equal(UnixPeer.OwnUserId.ToString(System.Globalization.CultureInfo.InvariantCulture), context.AuthContext.PeerIdentity.Single().Value);
             return new Status(StatusCode.PermissionDenied, "only operators");
         }
-        await using var server = await ProbeServer.StartAsync(new GrpcServerOptions { Authorize = Refuse });
+        await using var server = await TestGrpcServer.StartAsync(new GrpcServerOptions { Authorize = Refuse });
 
-        var unary = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(new Order()));
-        using var stream = server.Client().Produce(new Order { Count = 3 });
+        var unary = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(new Order()));
+        using var stream = server.CreateClient().Produce(new Order { Count = 3 });
         var streaming = await Assert.ThrowsAsync<RpcException>(() => stream.ResponseStream.MoveNext(CancellationToken.None));
 
         Assert.Equal(StatusCode.PermissionDenied, unary.StatusCode);
@@ -130,9 +130,9 @@ public sealed class ServerTests
     [Fact]
     public async Task Tcp_call_has_no_unix_peer_identity()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
 
-        await server.Client(Transport.Tcp).UnaryAsync(new Order());
+        await server.CreateClient(Transport.Tcp).UnaryAsync(new Order());
 
         Assert.Null(server.Service.LastContext!.GetUnixPeer());
     }
@@ -140,8 +140,8 @@ public sealed class ServerTests
     [Fact]
     public async Task Streams_of_an_ended_call_can_no_longer_be_used()
     {
-        await using var server = await ProbeServer.StartAsync();
-        using var call = server.Client().Produce(new Order { Count = 1 });
+        await using var server = await TestGrpcServer.StartAsync();
+        using var call = server.CreateClient().Produce(new Order { Count = 1 });
         await foreach (var _ in call.ResponseStream.ReadAllAsync()) continue;
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => server.Service.LastWriter!.WriteAsync(new Reply()));
@@ -150,21 +150,21 @@ public sealed class ServerTests
     [Fact]
     public async Task Handler_that_succeeds_after_the_deadline_still_yields_deadline_exceeded()
     {
-        await using var server = await ProbeServer.StartAsync();
+        await using var server = await TestGrpcServer.StartAsync();
         var order = new Order { Wait = true, IgnoreCancel = true };
 
         var failure = await Assert.ThrowsAsync<RpcException>(
-            async () => await server.Client().UnaryAsync(order, deadline: DateTime.UtcNow.AddMilliseconds(100)));
+            async () => await server.CreateClient().UnaryAsync(order, deadline: DateTime.UtcNow.AddMilliseconds(100)));
 
         Assert.Equal(StatusCode.DeadlineExceeded, failure.StatusCode);
-        Assert.Equal("again", (await server.Client().UnaryAsync(new Order { Text = "again" })).Text);
+        Assert.Equal("again", (await server.CreateClient().UnaryAsync(new Order { Text = "again" })).Text);
     }
 
     [Fact]
     public async Task Thousand_cancelled_calls_leave_the_connection_usable()
     {
-        await using var server = await ProbeServer.StartAsync();
-        var client = server.Client();
+        await using var server = await TestGrpcServer.StartAsync();
+        var client = server.CreateClient();
 
         for (int number = 0; number < 1000; number++)
         {
@@ -191,8 +191,8 @@ public sealed class ServerTests
     [Fact]
     public async Task Client_stream_may_be_idle_for_longer_than_kestrel_allows_by_default()
     {
-        await using var server = await ProbeServer.StartAsync();
-        using var call = server.Client().Collect();
+        await using var server = await TestGrpcServer.StartAsync();
+        using var call = server.CreateClient().Collect();
         await call.RequestStream.WriteAsync(new Order());
 
         await Task.Delay(TimeSpan.FromSeconds(6.5));
@@ -275,8 +275,8 @@ public sealed class ServerTests
     {
         for (int round = 0; round < 20; round++)
         {
-            await using var server = await ProbeServer.StartAsync();
-            using var call = server.Client().Talk();
+            await using var server = await TestGrpcServer.StartAsync();
+            using var call = server.CreateClient().Talk();
             await call.RequestStream.WriteAsync(new Order());
             Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
             var order = new Order { Payload = ByteString.CopyFrom(new byte[1000]) };
@@ -295,7 +295,7 @@ public sealed class ServerTests
     }
 
     /// <summary>A probe service whose handlers are slow to finish.</summary>
-    private sealed class SlowService : ProbeService
+    private sealed class SlowService : TestGrpcService
     {
         /// <summary>How long the duplex handler spends on cleanup after its stream has been cancelled.</summary>
         private static readonly TimeSpan CleanupTime = TimeSpan.FromMilliseconds(300);
@@ -328,7 +328,7 @@ public sealed class ServerTests
     }
 
     /// <summary>A probe service that keeps writing replies, even after the client's flow-control window is full.</summary>
-    private sealed class FloodingService(bool withToken) : ProbeService
+    private sealed class FloodingService(bool withToken) : TestGrpcService
     {
         public TaskCompletionSource<ServerCallContext> Blocked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

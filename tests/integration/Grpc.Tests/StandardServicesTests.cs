@@ -19,8 +19,8 @@ public sealed class StandardServicesTests
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
         health.SetStatus(HealthNames.Live, HealthCheckResponse.Types.ServingStatus.Serving);
         health.SetStatus(HealthNames.Ready, HealthCheckResponse.Types.ServingStatus.NotServing);
-        await using var server = await ProbeServer.StartAsync(map: endpoints => endpoints.MapGrpcService(health));
-        var client = new Health.HealthClient(server.Channel(Transport.Unix));
+        await using var server = await TestGrpcServer.StartAsync(map: endpoints => endpoints.MapGrpcService(health));
+        var client = new Health.HealthClient(server.OpenChannel(Transport.Unix));
 
         var live = await client.CheckAsync(new HealthCheckRequest { Service = HealthNames.Live });
         var ready = await client.CheckAsync(new HealthCheckRequest { Service = HealthNames.Ready });
@@ -35,8 +35,8 @@ public sealed class StandardServicesTests
     public async Task Health_watch_streams_the_current_status_and_every_change()
     {
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
-        await using var server = await ProbeServer.StartAsync(map: endpoints => endpoints.MapGrpcService(health));
-        using var watch = new Health.HealthClient(server.Channel(Transport.Unix)).Watch(new HealthCheckRequest { Service = HealthNames.Ring });
+        await using var server = await TestGrpcServer.StartAsync(map: endpoints => endpoints.MapGrpcService(health));
+        using var watch = new Health.HealthClient(server.OpenChannel(Transport.Unix)).Watch(new HealthCheckRequest { Service = HealthNames.Ring });
 
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.ServiceUnknown, await NextAsync());
         health.SetStatus(HealthNames.Ring, HealthCheckResponse.Types.ServingStatus.NotServing);
@@ -54,8 +54,8 @@ public sealed class StandardServicesTests
     [Fact]
     public async Task Reflection_lists_services_and_returns_files_by_name_and_symbol()
     {
-        await using var server = await ProbeServer.StartAsync(map: endpoints => endpoints.MapGrpcReflection(ProbeReflection.Descriptor.Services));
-        using var call = new ServerReflection.ServerReflectionClient(server.Channel(Transport.Unix)).ServerReflectionInfo();
+        await using var server = await TestGrpcServer.StartAsync(map: endpoints => endpoints.MapGrpcReflection(ProbeReflection.Descriptor.Services));
+        using var call = new ServerReflection.ServerReflectionClient(server.OpenChannel(Transport.Unix)).ServerReflectionInfo();
 
         var list = await QueryAsync(new ServerReflectionRequest { ListServices = "" });
         var bySymbol = await QueryAsync(new ServerReflectionRequest { FileContainingSymbol = "membership.grpc.tests.Probe.Unary" });

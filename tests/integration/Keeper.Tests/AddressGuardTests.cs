@@ -7,23 +7,23 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests the nftables guard, which blocks virtual IPs at lease expiry, on a host where other programs also use nftables.</summary>
 public class AddressGuardTests
 {
-    private const string FirstAddress = TwoHosts.VirtualIPv4;
+    private const string FirstAddress = TwoHostNetwork.VirtualIPv4;
     private const string SecondAddress = "10.98.0.101/24";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [NetworkFact]
     public async Task Many_virtual_ips_share_one_nftables_guard()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
         ulong[] holds = [.. Enumerable.Range(100, 50).Select(static number => (ulong)number)];
 
-        foreach (var hold in holds) await daemon.StartAsync($"ip{hold}", hold, $$"""{"address":"10.98.0.{{hold}}/24"}""", type: "ip");
+        foreach (var hold in holds) await daemon.StartResourceAsync($"ip{hold}", hold, $$"""{"address":"10.98.0.{{hold}}/24"}""", type: "ip");
         foreach (var hold in holds) await daemon.WaitForRunningAsync(hold);
-        var (tables, rules) = (ListGuardTables(network), network.Run("nft", "list", "ruleset"));
-        foreach (var hold in holds) await daemon.StopAsync($"ip{hold}", hold);
+        var (tables, rules) = (ListGuardTables(network), network.RunProgramOnKeeperHost("nft", "list", "ruleset"));
+        foreach (var hold in holds) await daemon.StopResourceAsync($"ip{hold}", hold);
         foreach (var hold in holds) await daemon.WaitForStoppedAsync(hold);
 
         Assert.Equal(["arp", "ip"], tables.Select(static table => table.Split(' ')[1]).Order());
@@ -34,36 +34,36 @@ public class AddressGuardTests
     [NetworkFact]
     public async Task After_loading_a_stale_ruleset_all_virtual_ips_are_guarded_and_reachable()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAddressAsync(1, FirstAddress);
+        await daemon.StartVirtualIpAsync(1, FirstAddress);
         await daemon.WaitForRunningAsync(1);
         var file = Path.Combine(keeper.Directory, "saved.nft");
-        await File.WriteAllTextAsync(file, $"flush ruleset\n{network.Run("nft", "list", "ruleset")}\n{FormatFirstReleaseTable("0a620065")}");   // 10.98.0.101
-        await daemon.StartAsync("second", 2, $$"""{"address":"{{SecondAddress}}"}""", type: "ip");
+        await File.WriteAllTextAsync(file, $"flush ruleset\n{network.RunProgramOnKeeperHost("nft", "list", "ruleset")}\n{FormatFirstReleaseTable("0a620065")}");   // 10.98.0.101
+        await daemon.StartResourceAsync("second", 2, $$"""{"address":"{{SecondAddress}}"}""", type: "ip");
         await daemon.WaitForRunningAsync(2);
 
-        network.Run("nft", "-f", file);
+        network.RunProgramOnKeeperHost("nft", "-f", file);
 
-        await Eventually.HoldsAsync("one guard for both addresses", Deadline, () => network.Run("nft", "list", "ruleset").Contains("10.98.0.100, 10.98.0.101", StringComparison.Ordinal));
-        await Eventually.HoldsAsync("both addresses respond", Deadline, () => network.IsReachable(FirstAddress) && network.IsReachable(SecondAddress));
+        await Eventually.HoldsAsync("one guard for both addresses", WaitTimeout, () => network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("10.98.0.100, 10.98.0.101", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("both addresses respond", WaitTimeout, () => network.IsReachable(FirstAddress) && network.IsReachable(SecondAddress));
         Assert.Equal(2, ListGuardTables(network).Count);
     }
 
     [NetworkFact]
     public async Task Restarted_keeper_adopts_virtual_ips_and_replaces_their_first_release_guards()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAddressAsync(1, FirstAddress);
+            await daemon.StartVirtualIpAsync(1, FirstAddress);
             await daemon.WaitForRunningAsync(1);
         }
 
         await keeper.KillKeeperAsync();
-        network.Run("nft", $"flush ruleset; {FormatFirstReleaseTable("0a620064")}");
+        network.RunProgramOnKeeperHost("nft", $"flush ruleset; {FormatFirstReleaseTable("0a620064")}");
         Assert.False(network.IsReachable(FirstAddress));
         await keeper.StartKeeperAsync();
 
@@ -74,19 +74,19 @@ public class AddressGuardTests
     [NetworkFact]
     public async Task Two_keepers_on_one_host_do_not_touch_each_others_nftables_guards()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var first = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await first.ConnectDaemonAsync();
-        await daemon.StartAddressAsync(1, FirstAddress);
+        await daemon.StartVirtualIpAsync(1, FirstAddress);
         await daemon.WaitForRunningAsync(1);
 
         await using (var second = await KeeperHarness.StartAsync(network.KeeperNamespace))
         {
             await using var other = await second.ConnectDaemonAsync();
-            await other.StartAddressAsync(1, SecondAddress);
+            await other.StartVirtualIpAsync(1, SecondAddress);
             await other.WaitForRunningAsync(1);
             Assert.Equal(4, ListGuardTables(network).Count);
-            await other.StopAsync("web-ip", 1);
+            await other.StopResourceAsync("web-ip", 1);
             await other.WaitForStoppedAsync(1);
         }
 
@@ -97,18 +97,18 @@ public class AddressGuardTests
     [NetworkFact]
     public async Task Virtual_ip_is_not_added_if_nftables_rejects_its_guard()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var owner = network.CreateOwnedTable(new GuardNames(FileCalls.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
+        using var owner = network.CreateOwnedNftablesTable(new GuardTableNames(FileCalls.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
 
-        await daemon.StartAddressAsync(1, FirstAddress);
+        await daemon.StartVirtualIpAsync(1, FirstAddress);
 
         Assert.Contains("nftables rejected the lease guard", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.False(network.HasAddress(FirstAddress));
     }
 
-    private static List<string> ListGuardTables(TwoHosts network) => [.. network.Run("nft", "list", "tables").Split('\n').Where(static line => line.Contains("membership_", StringComparison.Ordinal))];
+    private static List<string> ListGuardTables(TwoHostNetwork network) => [.. network.RunProgramOnKeeperHost("nft", "list", "tables").Split('\n').Where(static line => line.Contains("membership_", StringComparison.Ordinal))];
 
     /// <summary>Returns the nftables table that the first release created for an address, in its state after lease expiry.</summary>
     private static string FormatFirstReleaseTable(string address) => $$"""

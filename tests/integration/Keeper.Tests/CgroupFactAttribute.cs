@@ -10,7 +10,7 @@ internal sealed class CgroupFactAttribute : FactAttribute
     {
         var group = ControlGroup.TryCreate("membership-look-");
         if (group is null) Skip = "this user cannot create a cgroup (v2) on this host";
-        else if (!File.Exists(group.KillFile)) Skip = "cgroup.kill requires Linux 5.14 or later";
+        else if (!File.Exists(group.KillFilePath)) Skip = "cgroup.kill requires Linux 5.14 or later";
         group?.Remove();
     }
 }

@@ -9,7 +9,7 @@ public class CgroupTests
 {
     private const int StartCount = 40;
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [CgroupFact]
     public async Task No_cgroup_remains_after_resources_have_exited()
@@ -18,9 +18,9 @@ public class CgroupTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         for (var hold = 1UL; hold <= StartCount; hold++) await daemon.StartShellProcessAsync($"web{hold}", hold, "sleep 1000 & sleep 0.05");
 
-        await Eventually.HoldsAsync("all resources stop", Deadline, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count() == StartCount);
+        await Eventually.HoldsAsync("all resources stop", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count() == StartCount);
 
-        await Eventually.HoldsAsync("their cgroups be removed", Deadline, () => ListCgroups($"membership-{keeper.ProcessId}-").Length == 0, () => string.Join(' ', ListCgroups($"membership-{keeper.ProcessId}-")));
+        await Eventually.HoldsAsync("their cgroups be removed", WaitTimeout, () => ListCgroups($"membership-{keeper.ProcessId}-").Length == 0, () => string.Join(' ', ListCgroups($"membership-{keeper.ProcessId}-")));
     }
 
     [CgroupFact]
@@ -34,7 +34,7 @@ public class CgroupTests
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
 
-        await Eventually.HoldsAsync("the abandoned cgroup be removed", Deadline, () => !Directory.Exists(abandoned));
+        await Eventually.HoldsAsync("the abandoned cgroup be removed", WaitTimeout, () => !Directory.Exists(abandoned));
         Assert.True(Directory.Exists(group.Path));   // this cgroup stays, because the process that created it is alive
         group.Remove();
     }

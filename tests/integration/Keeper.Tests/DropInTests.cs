@@ -6,7 +6,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests the systemd drop-ins that the keeper writes for units that the cluster manages.</summary>
 public class DropInTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
     private static readonly KeeperCommand.AddScanTarget Db = new("db", "systemd", """{"unit":"db.service"}""");
 
     [SystemdFact]
@@ -21,8 +21,8 @@ public class DropInTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         string GetRestartSetting(string unit) => systemd.Systemctl("show", "--property=Restart", "--value", unit).Output.Trim();
 
-        await daemon.ScanAsync(1, Db);
-        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => GetRestartSetting("db") == "no", () => keeper.Log);
+        await daemon.ScanUnmanagedResourcesAsync(1, Db);
+        await Eventually.HoldsAsync("systemd load the drop-in", WaitTimeout, () => GetRestartSetting("db") == "no", () => keeper.Log);
         Assert.Equal("always", GetRestartSetting("other"));
         Assert.Equal(
             [
@@ -33,9 +33,9 @@ public class DropInTests
 
         // The keeper removes the drop-in once the unit has been absent from two scans.
         var number = 1UL;
-        await Eventually.HoldsAsync("systemd unload the drop-in", Deadline, async () =>
+        await Eventually.HoldsAsync("systemd unload the drop-in", WaitTimeout, async () =>
         {
-            await daemon.ScanAsync(++number);
+            await daemon.ScanUnmanagedResourcesAsync(++number);
             return GetRestartSetting("db") == "always";
         });
     }
@@ -57,11 +57,11 @@ public class DropInTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         string Show(string unit, string property) => systemd.Systemctl("show", $"--property={property}", "--value", unit).Output.Trim();
 
-        await daemon.ScanAsync(1, Db, new KeeperCommand.AddScanTarget("web", "systemd", """{"unit":"web.service"}"""));
+        await daemon.ScanUnmanagedResourcesAsync(1, Db, new KeeperCommand.AddScanTarget("web", "systemd", """{"unit":"web.service"}"""));
 
-        await Eventually.HoldsAsync("a warning", Deadline,
+        await Eventually.HoldsAsync("a warning", WaitTimeout,
             () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);
-        await Eventually.HoldsAsync("both drop-ins", Deadline, () => Show("db", "Restart") == "no" && Show("web", "Restart") == "no");
+        await Eventually.HoldsAsync("both drop-ins", WaitTimeout, () => Show("db", "Restart") == "no" && Show("web", "Restart") == "no");
         Assert.DoesNotContain("membershipd.service", Show("db", "Before"), StringComparison.Ordinal);
         Assert.Contains("membershipd.service", Show("web", "Before"), StringComparison.Ordinal);
     }
@@ -71,7 +71,7 @@ public class DropInTests
     {
         var responses = new Queue<string?>(["Id=db.service\nAfter=multi-user.target\n\nId=membershipd.service\nAfter=\n", null]);
 
-        Assert.Null(await Resources.UnitOrder.ReadAsync(["db.service"], "membershipd.service", _ => Task.FromResult(responses.Dequeue())));
+        Assert.Null(await Resources.SystemdUnitOrdering.ReadAsync(["db.service"], "membershipd.service", _ => Task.FromResult(responses.Dequeue())));
     }
 
     [SystemdFact]
@@ -83,17 +83,17 @@ public class DropInTests
         Assert.Equal(0, systemd.Systemctl("start", "all.target", "membershipd").Code);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAsync(Db.Name, 1, Db.Settings, type: Db.Type);
+        await daemon.StartResourceAsync(Db.Name, 1, Db.Settings, type: Db.Type);
         await daemon.WaitForRunningAsync(1);
-        await daemon.ScanAsync(1);
-        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => systemd.Systemctl("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
+        await daemon.ScanUnmanagedResourcesAsync(1);
+        await Eventually.HoldsAsync("systemd load the drop-in", WaitTimeout, () => systemd.Systemctl("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
 
         Assert.Equal(0, systemd.Systemctl("stop", "--no-block", "all.target").Code);
-        await Eventually.HoldsAsync("the daemon's unit begin to stop", Deadline, () => systemd.Systemctl("is-active", "membershipd").Output.Trim() == "deactivating");
+        await Eventually.HoldsAsync("the daemon's unit begin to stop", WaitTimeout, () => systemd.Systemctl("is-active", "membershipd").Output.Trim() == "deactivating");
         Assert.Equal("active", systemd.Systemctl("is-active", "db").Output.Trim());
 
-        await daemon.StopAsync("db", 1);
+        await daemon.StopResourceAsync("db", 1);
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
-        Command.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], "touch", "/run/done"]);
+        ExternalCommand.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], "touch", "/run/done"]);
     }
 }

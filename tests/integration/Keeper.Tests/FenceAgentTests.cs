@@ -109,7 +109,7 @@ public class FenceAgentTests
     private static async Task<KeeperEvent.FenceResult> RunAsync(KeeperHarness keeper, PowerAction action, FenceDeviceSpec device)
     {
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var command = new KeeperCommand.Fence(1, "n2", action, [[device]], LeasePage.Now + 60_000_000_000);
+        var command = new KeeperCommand.Fence(1, "n2", action, [[device]], LeasePage.MonotonicNowNs + 60_000_000_000);
         Assert.True(await daemon.Connection.SendAsync(command, CancellationToken.None));
         return await daemon.WaitForEventAsync<KeeperEvent.FenceResult>();
     }

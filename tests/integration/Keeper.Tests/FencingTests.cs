@@ -9,18 +9,18 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests fencing of other nodes through a fake fence agent that has the same interface as a real one.</summary>
 public class FencingTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Fencing_switches_off_both_power_supplies_and_then_verifies_their_status()
     {
-        using var device = new StandInDevice("1", "2");
-        device.Hook("on-off", $"echo it has no power >{device.Folder}/machine");
+        using var device = new FakeFenceDevice("1", "2");
+        device.InstallPowerChangeHook("on-off", $"echo it has no power >{device.Folder}/machine");
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [device.Plug("1"), device.Plug("2")]);
+        var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
         Assert.Equal(PowerState.Off, result.State);
-        Assert.Equal(["status 1", "status 2", "off 1", "off 2", "status 1", "status 2"], device.Calls);
+        Assert.Equal(["status 1", "status 2", "off 1", "off 2", "status 1", "status 2"], device.AgentCalls);
         Assert.True(File.Exists(Path.Combine(device.Folder, "machine")));
         Assert.Contains("fence_standin (ip pdu, plug 2) reports power off (action off exited with code 0", result.Reason, StringComparison.Ordinal);
     }
@@ -46,13 +46,13 @@ public class FencingTests
     [Fact]
     public async Task Outlet_that_is_already_off_is_not_switched_again()
     {
-        using var device = new StandInDevice("1", "2");
-        device.Set("power.1", "off");
+        using var device = new FakeFenceDevice("1", "2");
+        device.WriteControlFile("power.1", "off");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.Plug("1")])).State);
-        Assert.Equal(["status 1"], device.Calls);
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.Plug("1"), device.Plug("2")])).State);
-        Assert.DoesNotContain("off 1", device.Calls);
+        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1")])).State);
+        Assert.Equal(["status 1"], device.AgentCalls);
+        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")])).State);
+        Assert.DoesNotContain("off 1", device.AgentCalls);
         Assert.False(device.IsOn("2"));
     }
 
@@ -61,10 +61,10 @@ public class FencingTests
     [InlineData("lies.2")]   // one power supply stays on
     public async Task Status_check_detects_a_device_that_reports_success_without_cutting_power(string behaviour)
     {
-        using var device = new StandInDevice("1", "2");
-        device.Set(behaviour);
+        using var device = new FakeFenceDevice("1", "2");
+        device.WriteControlFile(behaviour);
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [device.Plug("1"), device.Plug("2")]);
+        var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
         Assert.Equal(PowerState.On, result.State);
         Assert.Contains("plug 2) reports power on (action off exited with code 0 and printed: Success: Powered OFF)", result.Reason, StringComparison.Ordinal);
@@ -73,10 +73,10 @@ public class FencingTests
     [Fact]
     public async Task No_power_supply_is_switched_off_while_the_other_is_unreachable()
     {
-        using var device = new StandInDevice("1", "2");
-        device.Set("dead.2");
+        using var device = new FakeFenceDevice("1", "2");
+        device.WriteControlFile("dead.2");
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [device.Plug("1"), device.Plug("2")]);
+        var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
         Assert.Equal(PowerState.On, result.State);
         Assert.True(device.IsOn("1"));
@@ -86,27 +86,27 @@ public class FencingTests
     [Fact]
     public async Task Fencing_falls_back_to_the_next_level_only_when_a_level_fails()
     {
-        using var first = new StandInDevice("1");
-        using var second = new StandInDevice("1");
-        using var third = new StandInDevice("1");
-        first.Set("dead");
-        second.Set("lies");
+        using var first = new FakeFenceDevice("1");
+        using var second = new FakeFenceDevice("1");
+        using var third = new FakeFenceDevice("1");
+        first.WriteControlFile("dead");
+        second.WriteControlFile("lies");
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [first.Plug("1")], [second.Plug("1")], [third.Plug("1")]);
+        var result = await RunFenceActionAsync(PowerAction.Off, [first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")], [third.CreatePlugSpec("1")]);
 
         Assert.Equal(PowerState.Off, result.State);
         Assert.False(third.IsOn("1"));
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [third.Plug("1")], [first.Plug("1")])).State);
-        Assert.DoesNotContain("off 1", first.Calls);
+        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [third.CreatePlugSpec("1")], [first.CreatePlugSpec("1")])).State);
+        Assert.DoesNotContain("off 1", first.AgentCalls);
     }
 
     [Fact]
     public async Task Node_is_off_if_any_level_reports_off_and_is_powered_on_through_that_level()
     {
-        using var first = new StandInDevice("1");
-        using var second = new StandInDevice("1");
-        second.Set("power.1", "off");
-        IReadOnlyList<FenceDeviceSpec>[] levels = [[first.Plug("1")], [second.Plug("1")]];
+        using var first = new FakeFenceDevice("1");
+        using var second = new FakeFenceDevice("1");
+        second.WriteControlFile("power.1", "off");
+        IReadOnlyList<FenceDeviceSpec>[] levels = [[first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")]];
 
         Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Status, levels)).State);
         Assert.Equal(PowerState.On, (await RunFenceActionAsync(PowerAction.On, levels)).State);
@@ -117,15 +117,15 @@ public class FencingTests
     [Fact]
     public async Task Power_on_is_confirmed_only_when_every_device_reports_on()
     {
-        using var bmc = new StandInDevice("1");
-        using var pdu = new StandInDevice("1", "2");
-        IReadOnlyList<FenceDeviceSpec>[] levels = [[bmc.Plug("1")], [pdu.Plug("1"), pdu.Plug("2")]];
-        bmc.Set("dead");
+        using var bmc = new FakeFenceDevice("1");
+        using var pdu = new FakeFenceDevice("1", "2");
+        IReadOnlyList<FenceDeviceSpec>[] levels = [[bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1"), pdu.CreatePlugSpec("2")]];
+        bmc.WriteControlFile("dead");
         Assert.Equal(PowerState.Unknown, (await RunFenceActionAsync(PowerAction.On, levels)).State);
 
-        bmc.Clear("dead");
-        pdu.Set("power.2", "off");
-        pdu.Set("lies.2");
+        bmc.DeleteControlFile("dead");
+        pdu.WriteControlFile("power.2", "off");
+        pdu.WriteControlFile("lies.2");
         var oneSupply = await RunFenceActionAsync(PowerAction.On, levels);
         Assert.Equal(PowerState.Unknown, oneSupply.State);
         Assert.Contains("plug 2", oneSupply.Silent, StringComparison.Ordinal);
@@ -135,13 +135,13 @@ public class FencingTests
     [Fact]
     public async Task A_level_that_stays_off_does_not_keep_later_levels_from_being_switched_on()
     {
-        using var bmc = new StandInDevice("1");
-        using var pdu = new StandInDevice("1");
-        bmc.Set("power.1", "off");
-        bmc.Set("lies");
-        pdu.Set("power.1", "off");
+        using var bmc = new FakeFenceDevice("1");
+        using var pdu = new FakeFenceDevice("1");
+        bmc.WriteControlFile("power.1", "off");
+        bmc.WriteControlFile("lies");
+        pdu.WriteControlFile("power.1", "off");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.On, [bmc.Plug("1")], [pdu.Plug("1")])).State);
+        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.On, [bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1")])).State);
         Assert.True(pdu.IsOn("1"));
     }
 
@@ -150,11 +150,11 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var pdu = new StandInDevice("1");
-        using var bmc = new StandInDevice("1");
-        bmc.Set("hangs");
+        using var pdu = new FakeFenceDevice("1");
+        using var bmc = new FakeFenceDevice("1");
+        bmc.WriteControlFile("hangs");
 
-        var command = CreateFenceCommand(1, PowerAction.Status, null, [bmc.Plug("1", timeoutMs: 600_000)], [pdu.Plug("1")]);
+        var command = CreateFenceCommand(1, PowerAction.Status, null, [bmc.CreatePlugSpec("1", timeoutMs: 600_000)], [pdu.CreatePlugSpec("1")]);
         Assert.True(await daemon.Connection.SendAsync(command with { Hurries = true }, CancellationToken.None));
 
         Assert.Equal(PowerState.On, (await WaitForResultAsync(daemon, 1)).State);
@@ -165,16 +165,16 @@ public class FencingTests
     public async Task When_all_fence_devices_fail_the_result_lists_each_with_its_error()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        using var device = new StandInDevice("1");
-        device.Set("password", "right");
-        device.Set("hangs.2");
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("password", "right");
+        device.WriteControlFile("hangs.2");
         var secret = await WriteSecretAsync(keeper, "wrong");
         var broken = await keeper.WriteExecutableAsync("broken", "#!/bin/sh\necho the interpreter has not found its file >&2\nexit 2\n");
         var withoutInterpreter = await keeper.WriteExecutableAsync("python9", "#!/usr/bin/python9\n");
         var missing = new FenceDeviceSpec("fence_of_nobody", new Dictionary<string, string>(), null, 5000);
 
         var result = await RunFenceActionAsync(keeper, PowerAction.Off,
-            [device.Plug("1", secretFile: secret)], [device.Plug("2", timeoutMs: 500)], [missing], [missing with { Agent = broken }], [missing with { Agent = withoutInterpreter }], [missing with { Agent = "../fence" }]);
+            [device.CreatePlugSpec("1", secretFile: secret)], [device.CreatePlugSpec("2", timeoutMs: 500)], [missing], [missing with { Agent = broken }], [missing with { Agent = withoutInterpreter }], [missing with { Agent = "../fence" }]);
 
         Assert.Equal(PowerState.Unknown, result.State);
         Assert.All(
@@ -187,18 +187,18 @@ public class FencingTests
                 "a fence agent must be a program name or an absolute path, not ../fence",
             ],
             fragment => Assert.Contains(fragment, result.Reason, StringComparison.Ordinal));
-        Assert.DoesNotContain("off 1", device.Calls);
+        Assert.DoesNotContain("off 1", device.AgentCalls);
     }
 
     [Fact]
     public async Task Fencing_succeeds_despite_an_output_flood_and_kills_the_agents_child_processes()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        using var device = new StandInDevice("1");
-        device.Set("floods", "off");
-        device.Set("leaves");
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("floods", "off");
+        device.WriteControlFile("leaves");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(keeper, PowerAction.Off, [device.Plug("1")])).State);
+        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1")])).State);
         Assert.Empty(keeper.ListResourceProcesses());
     }
 
@@ -206,10 +206,10 @@ public class FencingTests
     public async Task Hanging_off_action_is_killed_and_a_status_query_determines_the_result()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        using var device = new StandInDevice("1");
-        device.Hook("on-off", $"echo off >{device.Folder}/power.1; sleep 1000");
+        using var device = new FakeFenceDevice("1");
+        device.InstallPowerChangeHook("on-off", $"echo off >{device.Folder}/power.1; sleep 1000");
 
-        var result = await RunFenceActionAsync(keeper, PowerAction.Off, [device.Plug("1", timeoutMs: 8000)]);
+        var result = await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", timeoutMs: 8000)]);
 
         Assert.Equal(PowerState.Off, result.State);
         Assert.Contains("action off had not returned yet", result.Reason, StringComparison.Ordinal);
@@ -220,11 +220,11 @@ public class FencingTests
     public async Task Slow_off_action_keeps_running_during_the_confirming_status_query()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        using var device = new StandInDevice("1");
+        using var device = new FakeFenceDevice("1");
         // The power is cut only after the confirming status query has begun.
-        device.Hook("on-off", $"until [ $(grep -c status {device.Folder}/log) -ge 2 ]; do sleep 0.01; done");
+        device.InstallPowerChangeHook("on-off", $"until [ $(grep -c status {device.Folder}/log) -ge 2 ]; do sleep 0.01; done");
 
-        await RunFenceActionAsync(keeper, PowerAction.Off, [device.Plug("1", timeoutMs: 12_000)]);
+        await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", timeoutMs: 12_000)]);
 
         Assert.False(device.IsOn("1"));
     }
@@ -234,16 +234,16 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
+        using var device = new FakeFenceDevice("1");
 
-        var underEarlierLease = await RunFenceActionAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount - 1, [device.Plug("1")]);
-        keeper.Lease.Write(0);
-        var afterExpiry = await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
+        var underEarlierLease = await RunFenceActionAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount - 1, [device.CreatePlugSpec("1")]);
+        keeper.Lease.WriteDeadline(0);
+        var afterExpiry = await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
 
         Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (underEarlierLease.State, underEarlierLease.Reason));
         Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (afterExpiry.State, afterExpiry.Reason));
-        Assert.Empty(device.Calls);
-        Assert.Equal(PowerState.On, (await RunFenceActionAsync(daemon, 3, PowerAction.Status, null, [device.Plug("1")])).State);
+        Assert.Empty(device.AgentCalls);
+        Assert.Equal(PowerState.On, (await RunFenceActionAsync(daemon, 3, PowerAction.Status, null, [device.CreatePlugSpec("1")])).State);
     }
 
     [Fact]
@@ -251,16 +251,16 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
-        device.Set("hangs", "off");
-        device.Set("leaves", "off");
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("hangs", "off");
+        device.WriteControlFile("leaves", "off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "off 1");
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
-        Assert.True(await daemon.Connection.SendAsync(CreateFenceCommand(3, PowerAction.Status, null, [device.Plug("1")]) with { Node = "n3" }, CancellationToken.None));
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
+        Assert.True(await daemon.Connection.SendAsync(CreateFenceCommand(3, PowerAction.Status, null, [device.CreatePlugSpec("1")]) with { Node = "n3" }, CancellationToken.None));
         await WaitForResultAsync(daemon, 3);   // proves that the keeper has received the second request
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
 
         var (result, waiting) = (await WaitForResultAsync(daemon, 1), await WaitForResultAsync(daemon, 2));
         Assert.Equal((PowerState.Unknown, "was aborted while in progress: this node's lease has expired"), (result.State, result.Reason));
@@ -274,16 +274,16 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
-        device.Set("hangs", "off");
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("hangs", "off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "off 1");
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop);
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
         keeper.GrantLease(TimeSpan.FromMinutes(1));
-        device.Clear("hangs");
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
+        device.DeleteControlFile("hangs");
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue);
 
         Assert.Equal(PowerState.Unknown, (await WaitForResultAsync(daemon, 1)).State);
@@ -295,14 +295,14 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1", "2");
-        device.Set("hangs.1");
+        using var device = new FakeFenceDevice("1", "2");
+        device.WriteControlFile("hangs.1");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 3000)]);
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 3000)]);
         await WaitForAgentCallAsync(device, "status 1");
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop);
-        await Eventually.HoldsAsync("all threads of the keeper be suspended", Deadline, () => Directory.GetDirectories($"/proc/{keeper.ProcessId}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("2", timeoutMs: 1)]);
+        await Eventually.HoldsAsync("all threads of the keeper be suspended", WaitTimeout, () => Directory.GetDirectories($"/proc/{keeper.ProcessId}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
+        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("2", timeoutMs: 1)]);
         await keeper.WaitForNoResourceProcessesAsync();
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue);
 
@@ -315,10 +315,10 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
-        device.Set("hangs");
-        device.Set("leaves");
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("hangs");
+        device.WriteControlFile("leaves");
+        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "status 1");
 
         await keeper.KillKeeperAsync();
@@ -334,17 +334,17 @@ public class FencingTests
         const string Secret = "\"kept-for-the-agent\"";
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
-        device.Set("password", Secret);
-        device.Set("hangs", "status");
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("password", Secret);
+        device.WriteControlFile("hangs", "status");
         var file = await WriteSecretAsync(keeper, Secret + "\n");
         var echoingAgent = await keeper.WriteExecutableAsync("repeats", "#!/bin/sh\ngrep password=\nexit 1\n");
 
-        await SendAsync(daemon, 1, PowerAction.Status, null, [device.Plug("1", timeoutMs: 600_000, file)]);
+        await SendAsync(daemon, 1, PowerAction.Status, null, [device.CreatePlugSpec("1", timeoutMs: 600_000, file)]);
         await WaitForAgentCallAsync(device, "status 1");
         var processDetails = keeper.ListResourceProcesses().Append(keeper.ProcessId).Select(process => File.ReadAllText($"/proc/{process}/cmdline") + File.ReadAllText($"/proc/{process}/environ")).ToList();
-        device.Clear("hangs");
-        var off = await RunFenceActionAsync(daemon, 2, PowerAction.Off, null, [device.Plug("1", secretFile: file)]);
+        device.DeleteControlFile("hangs");
+        var off = await RunFenceActionAsync(daemon, 2, PowerAction.Off, null, [device.CreatePlugSpec("1", secretFile: file)]);
         var echoed = await RunFenceActionAsync(daemon, 3, PowerAction.Off, null, [new FenceDeviceSpec(echoingAgent, new Dictionary<string, string>(), file, 5000)]);
 
         Assert.True(processDetails.Count > 2);
@@ -359,9 +359,9 @@ public class FencingTests
     public async Task Insecure_or_invalid_secret_file_is_rejected_with_an_explanation()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        using var device = new StandInDevice("1");
+        using var device = new FakeFenceDevice("1");
         var file = await WriteSecretAsync(keeper, "password");
-        async Task<string> ReasonAsync(string path) => (await RunFenceActionAsync(keeper, PowerAction.Off, [device.Plug("1", secretFile: path)])).Reason;
+        async Task<string> ReasonAsync(string path) => (await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", secretFile: path)])).Reason;
 
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         Assert.Contains($"Run: chmod 600 {file}", await ReasonAsync(file), StringComparison.Ordinal);
@@ -370,19 +370,19 @@ public class FencingTests
         Assert.Contains("must contain only the secret, as one line", await ReasonAsync(file), StringComparison.Ordinal);
         Assert.Contains("is not a regular file", await ReasonAsync(keeper.Directory), StringComparison.Ordinal);
         Assert.Contains("cannot read secret file", await ReasonAsync(file + "x"), StringComparison.Ordinal);
-        Assert.Empty(device.Calls);
+        Assert.Empty(device.AgentCalls);
     }
 
     [Fact]
     public async Task Agent_parameter_with_a_newline_is_rejected()
     {
-        using var device = new StandInDevice("1");
-        var plug = device.Plug("1");
+        using var device = new FakeFenceDevice("1");
+        var plug = device.CreatePlugSpec("1");
 
         var result = await RunFenceActionAsync(PowerAction.Status, [plug with { Parameters = new Dictionary<string, string>(plug.Parameters) { ["username"] = "ha\naction=off" } }]);
 
         Assert.Equal(PowerState.Unknown, result.State);
-        Assert.Empty(device.Calls);
+        Assert.Empty(device.AgentCalls);
     }
 
     [Fact]
@@ -390,16 +390,16 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
-        device.Set("slow", "1 off");
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("slow", "1 off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, null, [device.Plug("1")]);
-        await SendAsync(daemon, 1, PowerAction.Off, null, [device.Plug("1")]);
-        await SendAsync(daemon, 2, PowerAction.On, null, [device.Plug("1")]);
+        await SendAsync(daemon, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
+        await SendAsync(daemon, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
+        await SendAsync(daemon, 2, PowerAction.On, null, [device.CreatePlugSpec("1")]);
         await WaitForResultAsync(daemon, 2);
 
         Assert.Equal([1, 2], daemon.Events.OfType<KeeperEvent.FenceResult>().Select(static keeperEvent => keeperEvent.Number));
-        Assert.Equal(["status 1", "off 1", "status 1", "status 1", "on 1", "status 1"], device.Calls);
+        Assert.Equal(["status 1", "off 1", "status 1", "status 1", "on 1", "status 1"], device.AgentCalls);
     }
 
     [Fact]
@@ -407,13 +407,13 @@ public class FencingTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var device = new StandInDevice("1");
-        device.Set("hangs");
-        await SendAsync(daemon, 1, PowerAction.Status, null, [device.Plug("1", timeoutMs: 600_000)]);
+        using var device = new FakeFenceDevice("1");
+        device.WriteControlFile("hangs");
+        await SendAsync(daemon, 1, PowerAction.Status, null, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "status 1");
-        device.Clear("hangs");
+        device.DeleteControlFile("hangs");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")])).State);
+        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")])).State);
         Assert.Contains("was superseded", (await WaitForResultAsync(daemon, 1)).Reason, StringComparison.Ordinal);
     }
 
@@ -421,20 +421,20 @@ public class FencingTests
     public async Task Fence_request_requires_hello_and_continues_after_the_daemon_disconnects()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        await using var clientWithoutHello = new TestDaemon(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
-        using var device = new StandInDevice("1", "2");
-        device.Set("slow", "1 off");
-        await SendAsync(clientWithoutHello, 1, PowerAction.Off, null, [device.Plug("1")]);
+        await using var clientWithoutHello = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
+        using var device = new FakeFenceDevice("1", "2");
+        device.WriteControlFile("slow", "1 off");
+        await SendAsync(clientWithoutHello, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
         await clientWithoutHello.WaitForEventAsync<KeeperEvent.Rejected>();
-        Assert.Empty(device.Calls);
+        Assert.Empty(device.AgentCalls);
 
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
+            await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
             await WaitForAgentCallAsync(device, "off 1");
         }
 
-        await Eventually.HoldsAsync("the node be powered off", Deadline, () => !device.IsOn("1"), () => keeper.Log);
+        await Eventually.HoldsAsync("the node be powered off", WaitTimeout, () => !device.IsOn("1"), () => keeper.Log);
     }
 
     private const int SignalStop = 19;
@@ -452,21 +452,21 @@ public class FencingTests
         return await RunFenceActionAsync(daemon, 1, action, keeper.Lease.ExpiryCount, levels);
     }
 
-    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(TestDaemon daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels)
+    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await SendAsync(daemon, number, action, expiryCount, levels);
         return await WaitForResultAsync(daemon, number);
     }
 
-    private static async Task SendAsync(TestDaemon daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
+    private static async Task SendAsync(FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
         Assert.True(await daemon.Connection.SendAsync(CreateFenceCommand(number, action, expiryCount, levels), CancellationToken.None));
 
     private static KeeperCommand.Fence CreateFenceCommand(ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
-        new(number, "n2", action, levels, LeasePage.Now + (levels.Sum(static level => level.Max(static device => device.TimeoutMs)) * 1_000_000), expiryCount);
+        new(number, "n2", action, levels, LeasePage.MonotonicNowNs + (levels.Sum(static level => level.Max(static device => device.TimeoutMs)) * 1_000_000), expiryCount);
 
-    private static Task<KeeperEvent.FenceResult> WaitForResultAsync(TestDaemon daemon, ulong number) => daemon.WaitForEventAsync<KeeperEvent.FenceResult>(keeperEvent => keeperEvent.Number == number);
+    private static Task<KeeperEvent.FenceResult> WaitForResultAsync(FakeDaemonConnection daemon, ulong number) => daemon.WaitForEventAsync<KeeperEvent.FenceResult>(keeperEvent => keeperEvent.Number == number);
 
-    private static Task WaitForAgentCallAsync(StandInDevice device, string call) => Eventually.HoldsAsync($"the agent run {call}", Deadline, () => device.Calls.Contains(call), () => string.Join(", ", device.Calls));
+    private static Task WaitForAgentCallAsync(FakeFenceDevice device, string call) => Eventually.HoldsAsync($"the agent run {call}", WaitTimeout, () => device.AgentCalls.Contains(call), () => string.Join(", ", device.AgentCalls));
 
     /// <summary>Lists the files in the keeper's directory that contain the text. Uses grep, which skips the keeper's sockets and pipes.</summary>
     private static async Task<string[]> FindFilesContainingAsync(KeeperHarness keeper, string text)

@@ -6,17 +6,17 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests a keeper whose directory is on a full file system.</summary>
 public class FullDiskTests
 {
-    private const string Size = "256k";
+    private const string TmpfsSize = "256k";
     private const string PrintForever = "trap 'exit 0' TERM; while :; do echo \"line $((i = i + 1))\"; sleep 0.01; done";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [NetworkTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task On_a_full_disk_resources_keep_running_and_starts_fail_until_space_is_freed(bool restartKeeper)
     {
-        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: Size);
+        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: TmpfsSize);
         await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartShellProcessAsync("web", 1, PrintForever);
         await daemon.WaitForRunningAsync(1);
@@ -35,7 +35,7 @@ public class FullDiskTests
         File.Delete(GetFillerPath(keeper));
         await nextDaemon.StartShellProcessAsync("other", 3, PrintForever);
         await nextDaemon.WaitForRunningAsync(3);
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         await nextDaemon.WaitForStoppedAsync(1);
 
         Assert.Contains("No space left", refused.Reason, StringComparison.Ordinal);
@@ -45,7 +45,7 @@ public class FullDiskTests
     [NetworkFact]
     public async Task Process_is_not_blocked_when_its_output_exceeds_the_free_disk_space()
     {
-        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: Size);
+        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: TmpfsSize);
         await using var daemon = await keeper.ConnectDaemonAsync();
         FillDisk(keeper);
         File.Delete(GetFillerPath(keeper));
@@ -53,7 +53,7 @@ public class FullDiskTests
 
         await daemon.StartShellProcessAsync("loud", 1, $"head -c 3000000 /dev/zero | tr '\\\\0' 'a' | fold -w 99; echo done > {done}; exec sleep 1000");
 
-        await Eventually.HoldsAsync("the process finish printing", Deadline, () => new FileInfo(done).Length > 0);
+        await Eventually.HoldsAsync("the process finish printing", WaitTimeout, () => new FileInfo(done).Length > 0);
         File.Delete(done);
     }
 
@@ -61,7 +61,7 @@ public class FullDiskTests
     public void Creating_the_lease_page_on_a_full_disk_throws()
     {
         var folder = Directory.CreateTempSubdirectory("keeper").FullName;
-        Command.Run("mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", folder);
+        ExternalCommand.Run("mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", folder);
         try
         {
             File.WriteAllBytes(Path.Combine(folder, "filler"), new byte[4096]);
@@ -70,7 +70,7 @@ public class FullDiskTests
         }
         finally
         {
-            Command.Run("umount", folder);
+            ExternalCommand.Run("umount", folder);
             Directory.Delete(folder);
         }
     }

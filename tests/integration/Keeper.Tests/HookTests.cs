@@ -5,7 +5,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests the resource type <c>hook</c>, which runs notification commands when this node acquires or releases the resource.</summary>
 public class HookTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Hook_commands_run_on_start_on_stop_and_on_lease_expiry()
@@ -15,16 +15,16 @@ public class HookTests
         var hookLog = Path.Combine(keeper.Directory, "told");
         string Settings(string name) => $$"""{"environment":{"WHO":"is"},"started":["/bin/sh","-c","echo {{name}} $WHO master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo {{name}} backup >>{{hookLog}}"]}""";
 
-        await daemon.StartAsync("one", 1, Settings("one"), type: "hook");
+        await daemon.StartResourceAsync("one", 1, Settings("one"), type: "hook");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("one", 1);
+        await daemon.StopResourceAsync("one", 1);
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
-        await daemon.StartAsync("two", 2, Settings("two"), type: "hook");
+        await daemon.StartResourceAsync("two", 2, Settings("two"), type: "hook");
         await daemon.WaitForRunningAsync(2);
         keeper.GrantLease(TimeSpan.Zero);
         await daemon.WaitForStoppedAsync(2);
 
-        await Eventually.HoldsAsync("the last hook run", Deadline, () => File.ReadAllLines(hookLog).Length == 4);
+        await Eventually.HoldsAsync("the last hook run", WaitTimeout, () => File.ReadAllLines(hookLog).Length == 4);
         Assert.Equal(["one is master", "one backup", "two is master", "two backup"], File.ReadAllLines(hookLog));
     }
 
@@ -35,14 +35,14 @@ public class HookTests
         var hookLog = Path.Combine(keeper.Directory, "told");
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAsync("web", 1, $$"""{"started":["/bin/sh","-c","echo begins >>{{hookLog}}; while [ ! -e {{hookLog}}.go ]; do sleep 0.01; done; echo master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo backup >>{{hookLog}}"]}""", type: "hook");
-            await Eventually.HoldsAsync("the started hook begin", Deadline, () => File.Exists(hookLog));
+            await daemon.StartResourceAsync("web", 1, $$"""{"started":["/bin/sh","-c","echo begins >>{{hookLog}}; while [ ! -e {{hookLog}}.go ]; do sleep 0.01; done; echo master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo backup >>{{hookLog}}"]}""", type: "hook");
+            await Eventually.HoldsAsync("the started hook begin", WaitTimeout, () => File.Exists(hookLog));
         }
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         await nextDaemon.WaitForStoppedAsync(1);
         Assert.Empty(keeper.ListResourceProcesses());
 
@@ -55,9 +55,9 @@ public class HookTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAsync("web", 1, """{"started":["/bin/sh","-c","echo no mail today; exit 3"],"stopped":["/nonexistent"]}""", type: "hook");
+        await daemon.StartResourceAsync("web", 1, """{"started":["/bin/sh","-c","echo no mail today; exit 3"],"stopped":["/nonexistent"]}""", type: "hook");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
         Assert.Contains("/bin/sh exited with code 3; last output: no mail today", keeper.Log, StringComparison.Ordinal);

@@ -8,7 +8,7 @@ public class KeeperAsSystemdUnitTests
 {
     private const string Unit = "keeper.service";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData("0::/system.slice/keeper.service", "keeper.service")]
@@ -16,7 +16,7 @@ public class KeeperAsSystemdUnitTests
     [InlineData("0::/user.slice/user-0.slice/user@0.service/app.slice/keeper.service/membership-12-3", "keeper.service")]
     [InlineData("4:memory:/\n1:name=systemd:/system.slice/keeper.service\n0::/", "keeper.service")]
     [InlineData("0::/user.slice/user-0.slice/session-1.scope", null)]
-    public void Keeper_finds_its_unit_from_its_cgroup_or_a_child_cgroup(string cgroups, string? unit) => Assert.Equal(unit, UnitJobs.FindUnit(cgroups.Split('\n')));
+    public void Keeper_finds_its_unit_from_its_cgroup_or_a_child_cgroup(string cgroups, string? unit) => Assert.Equal(unit, UnitJobQuery.FindUnit(cgroups.Split('\n')));
 
     [SystemdFact]
     public async Task Keeper_unit_restart_keeps_resources_running_and_unit_stop_hands_them_over_first()
@@ -37,15 +37,15 @@ public class KeeperAsSystemdUnitTests
         await using var nextDaemon = await keeper.ConnectDaemonWhenListeningAsync();
         Assert.Equal([processId], keeper.ListResourceProcesses());
         string GetRestartSetting() => systemd.Systemctl("show", "--property=Restart", "--value", "db").Output.Trim();
-        await nextDaemon.ScanAsync(1, new KeeperCommand.AddScanTarget("db", "systemd", """{"unit":"db.service"}"""));
-        await Eventually.HoldsAsync("systemd load the drop-in for db", Deadline, () => GetRestartSetting() == "no");
+        await nextDaemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("db", "systemd", """{"unit":"db.service"}"""));
+        await Eventually.HoldsAsync("systemd load the drop-in for db", WaitTimeout, () => GetRestartSetting() == "no");
 
         Assert.Equal(0, systemd.Systemctl("stop", "--no-block", Unit).Code);
         await nextDaemon.WaitForEventAsync<KeeperEvent.Leaving>();
         Assert.Equal([processId], keeper.ListResourceProcesses());   // keeps running until the daemon stops it, so that the handover is orderly
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         await nextDaemon.WaitForStoppedAsync(1);
-        await Eventually.HoldsAsync("the keeper exit", Deadline, () => nextDaemon.IsDisconnected);
+        await Eventually.HoldsAsync("the keeper exit", WaitTimeout, () => nextDaemon.IsDisconnected);
         Assert.Equal("on-failure", GetRestartSetting());
     }
 }

@@ -13,7 +13,7 @@ internal sealed class KeeperHarness : IAsyncDisposable
     private const string Program = "membership-keeper.dll";
     private const string FakeWatchdogProgram = "membership-watched-keeper.dll";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly List<Process> _processes = [];
     private readonly StringBuilder _log = new();
@@ -26,7 +26,7 @@ internal sealed class KeeperHarness : IAsyncDisposable
     {
         (_wrapperCommand, _usesTmpfs, _program) = (wrapperCommand, tmpfsSize is not null, useFakeWatchdog ? FakeWatchdogProgram : Program);
         Directory = System.IO.Directory.CreateTempSubdirectory("keeper").FullName;
-        if (_usesTmpfs) Command.Run("mount", "-t", "tmpfs", "-o", $"size={tmpfsSize},mode=0700", "tmpfs", Directory);
+        if (_usesTmpfs) ExternalCommand.Run("mount", "-t", "tmpfs", "-o", $"size={tmpfsSize},mode=0700", "tmpfs", Directory);
         Lease = LeasePage.Create(KeeperDirectory.GetLeasePath(Directory));
     }
 
@@ -35,7 +35,7 @@ internal sealed class KeeperHarness : IAsyncDisposable
     public LeasePage Lease { get; }
 
     /// <summary>Unexpected exceptions in the keeper's log. Disposing throws for those that the test has not declared.</summary>
-    public UnexpectedErrors Errors { get; } = new();
+    public UnexpectedErrorCollector Errors { get; } = new();
 
     /// <summary>The process id of the most recently started keeper.</summary>
     public int ProcessId => _processes[^1].Id;
@@ -66,18 +66,18 @@ internal sealed class KeeperHarness : IAsyncDisposable
     public string CommandLine => string.Join(' ', BuildCommand(_program, ["--dir", Directory]));
 
     /// <summary>Runs the keeper executable with the given arguments and waits for it to exit.</summary>
-    public static async Task<(int Code, string Output)> ExecuteAsync(params string[] arguments)
+    public static async Task<(int Code, string Output)> RunKeeperToExitAsync(params string[] arguments)
     {
         using var process = Process.Start(CreateStartInfo([], Program, arguments))!;   // never null: Process.Start throws on failure
         var error = process.StandardError.ReadToEndAsync();
         var output = await process.StandardOutput.ReadToEndAsync();
-        using var limit = new CancellationTokenSource(Deadline);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         await process.WaitForExitAsync(limit.Token);
         return (process.ExitCode, output + await error);
     }
 
     /// <summary>Sets the lease to expire after the given time from now.</summary>
-    public void GrantLease(TimeSpan time) => Lease.Write(LeasePage.Now + (long)time.TotalNanoseconds);
+    public void GrantLease(TimeSpan time) => Lease.WriteDeadline(LeasePage.MonotonicNowNs + (long)time.TotalNanoseconds);
 
     /// <summary>Keeps renewing the lease for the given duration, as a daemon does, until the result is disposed.</summary>
     public IDisposable KeepRenewingLease(TimeSpan time)
@@ -92,13 +92,13 @@ internal sealed class KeeperHarness : IAsyncDisposable
         var process = new Process { StartInfo = CreateStartInfo(_wrapperCommand, _program, ["--dir", Directory, .. arguments]) };
         process.ErrorDataReceived += (_, line) =>
         {
-            if (line.Data is not null) Errors.Inspect(line.Data);
+            if (line.Data is not null) Errors.InspectLogLine(line.Data);
             lock (_log) _log.AppendLine(line.Data);
         };
         process.Start();
         process.BeginErrorReadLine();
         _processes.Add(process);
-        await Eventually.HoldsAsync("the keeper listen", Deadline, async () =>
+        await Eventually.HoldsAsync("the keeper listen", WaitTimeout, async () =>
         {
             try
             {
@@ -137,26 +137,26 @@ internal sealed class KeeperHarness : IAsyncDisposable
 
     public async Task<int> WaitForExitAsync()
     {
-        using var limit = new CancellationTokenSource(Deadline);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         await _processes[^1].WaitForExitAsync(limit.Token);
         return _processes[^1].ExitCode;
     }
 
     /// <summary>Connects as a daemon, sends the hello message and waits for the keeper's inventory.</summary>
     /// <param name="version">The daemon version to report, or null to omit it as the first release does.</param>
-    public async Task<TestDaemon> ConnectDaemonAsync(string? version = "0.1.0")
+    public async Task<FakeDaemonConnection> ConnectDaemonAsync(string? version = "0.1.0")
     {
-        var daemon = new TestDaemon(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
+        var daemon = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
         await daemon.Connection.SendAsync(new KeeperCommand.Hello("n1", "test", version), CancellationToken.None);
         await daemon.WaitForEventAsync<KeeperEvent.Inventory>();
         return daemon;
     }
 
     /// <summary>Connects as a daemon to a keeper that was started externally, retrying until the keeper listens.</summary>
-    public async Task<TestDaemon> ConnectDaemonWhenListeningAsync()
+    public async Task<FakeDaemonConnection> ConnectDaemonWhenListeningAsync()
     {
-        TestDaemon? daemon = null;
-        await Eventually.HoldsAsync("the keeper listen", Deadline, async () =>
+        FakeDaemonConnection? daemon = null;
+        await Eventually.HoldsAsync("the keeper listen", WaitTimeout, async () =>
         {
             try
             {
@@ -172,20 +172,20 @@ internal sealed class KeeperHarness : IAsyncDisposable
     }
 
     /// <summary>Waits until all processes started by this directory's keepers have exited.</summary>
-    public Task WaitForNoResourceProcessesAsync() => Eventually.HoldsAsync("all resource processes exit", Deadline, () => ListResourceProcesses().Count == 0, () => string.Join(' ', ListResourceProcesses()));
+    public Task WaitForNoResourceProcessesAsync() => Eventually.HoldsAsync("all resource processes exit", WaitTimeout, () => ListResourceProcesses().Count == 0, () => string.Join(' ', ListResourceProcesses()));
 
     /// <summary>Lists the live processes started by this directory's keepers, identified by the marker in their environment.</summary>
     public IReadOnlyList<int> ListResourceProcesses()
     {
         var marker = Encoding.UTF8.GetBytes($"@{Directory}\0");
-        return [.. ProcessEntry.All().Where(entry => !entry.IsZombie && ProcessMark.HasMarker(entry, marker)).Select(static entry => entry.Key.Id)];
+        return [.. ProcessEntry.EnumerateAll().Where(entry => !entry.IsZombie && ProcessMarker.HasMarker(entry, marker)).Select(static entry => entry.Key.Id)];
     }
 
     /// <summary>Expires the lease, which stops all resources, and then kills the keeper.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_processes[^1].HasExited && ListResourceProcesses().Count > 0) await StartKeeperAsync();
-        Lease.Write(0);
+        Lease.WriteDeadline(0);
         await WaitForNoResourceProcessesAsync();
         foreach (var process in _processes)
         {
@@ -195,8 +195,8 @@ internal sealed class KeeperHarness : IAsyncDisposable
         }
 
         Lease.Dispose();
-        File.Delete(KeeperDirectory.GetCommandSocketPath(Directory));
-        if (_usesTmpfs) Command.Run("umount", Directory);
+        File.Delete(KeeperDirectory.GetLockCommandSocketPath(Directory));
+        if (_usesTmpfs) ExternalCommand.Run("umount", Directory);
         System.IO.Directory.Delete(Directory, recursive: true);
         Errors.ThrowIfAny();
     }

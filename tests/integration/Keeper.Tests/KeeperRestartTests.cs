@@ -30,7 +30,7 @@ public class KeeperRestartTests
 
         Assert.Equal(("web", 1UL, HeldState.Running), (held.Name, held.Hold, held.State));
         Assert.Contains(leader, keeper.ListResourceProcesses());
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);
         Assert.Empty(keeper.ListResourceProcesses());
     }
@@ -77,7 +77,7 @@ public class KeeperRestartTests
         }
 
         await keeper.KillKeeperAsync();
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
         Assert.NotEmpty(keeper.ListResourceProcesses());
         await keeper.StartKeeperAsync();
 
@@ -91,9 +91,9 @@ public class KeeperRestartTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
 
-        var (code, output) = await KeeperHarness.ExecuteAsync("--dir", keeper.Directory);
+        var (code, output) = await KeeperHarness.RunKeeperToExitAsync("--dir", keeper.Directory);
 
-        Assert.Equal(ExitCode.BadState, code);
+        Assert.Equal(ExitCode.DirectoryInUse, code);
         Assert.Contains("another keeper is already using", output, StringComparison.Ordinal);
         await using var daemon = await keeper.ConnectDaemonAsync();
     }

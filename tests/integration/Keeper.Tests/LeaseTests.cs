@@ -9,7 +9,7 @@ public class LeaseTests
 {
     private const string IgnoresTerm = "trap '' TERM; (trap '' TERM; setsid sleep 1000 &); while :; do sleep 0.02; done";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Lease_expiry_kills_all_resources_without_the_daemon_and_renewal_does_not_restart_them()
@@ -32,7 +32,7 @@ public class LeaseTests
 
         keeper.GrantLease(TimeSpan.FromMinutes(1));
         await daemon.StartShellProcessAsync("one", 1, IgnoresTerm);
-        await Eventually.HoldsAsync("the repeated old start be rejected", Deadline, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.Hold == 1) == 2);
+        await Eventually.HoldsAsync("the repeated old start be rejected", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.Hold == 1) == 2);
         await daemon.StartShellProcessAsync("one", 3, IgnoresTerm);
         await daemon.WaitForRunningAsync(3);
 
@@ -68,7 +68,7 @@ public class LeaseTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
 
         await daemon.StartShellProcessAsync("web", 1, IgnoresTerm);
 
@@ -96,7 +96,7 @@ public class LeaseTests
         await daemon.StartShellProcessAsync("web", 1, IgnoresTerm);
         await daemon.WaitForRunningAsync(1);
 
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
         keeper.GrantLease(TimeSpan.FromMinutes(1));
 
         Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
@@ -109,7 +109,7 @@ public class LeaseTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartShellProcessAsync("web", 1, IgnoresTerm, stopTimeoutMs: 600_000);
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
 
         keeper.GrantLease(TimeSpan.FromMilliseconds(300));
 
@@ -134,15 +134,15 @@ public class LeaseTests
         using var writer = LeasePage.Create(path);
         using var reader = LeasePage.Open(path);
 
-        writer.Write(LeasePage.Now + 60_000_000_000);
+        writer.WriteDeadline(LeasePage.MonotonicNowNs + 60_000_000_000);
         var first = reader.ExpiryCount;
-        writer.Write(LeasePage.Now + 70_000_000_000);
+        writer.WriteDeadline(LeasePage.MonotonicNowNs + 70_000_000_000);
         using var reopened = LeasePage.Create(path);
 
         Assert.Equal(1, first);
         Assert.Equal(1, reader.ExpiryCount);
-        Assert.Equal(writer.Read(), reader.Read());
-        Assert.Equal(writer.Read(), reopened.Read());
+        Assert.Equal(writer.ReadDeadline(), reader.ReadDeadline());
+        Assert.Equal(writer.ReadDeadline(), reopened.ReadDeadline());
         File.Delete(path);
     }
 
@@ -151,8 +151,8 @@ public class LeaseTests
     {
         var path = Path.GetTempFileName();
         using var page = LeasePage.Create(path);
-        page.Write(LeasePage.Now + 60_000_000_000);
-        var previousExpiry = LeasePage.Now - 1;
+        page.WriteDeadline(LeasePage.MonotonicNowNs + 60_000_000_000);
+        var previousExpiry = LeasePage.MonotonicNowNs - 1;
 
         // Simulates a writer that froze in the middle of a renewal: the page holds the new expiry, the previous expiry and the "unconfirmed" flag.
         using (var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
@@ -162,11 +162,11 @@ public class LeaseTests
             file.Write(BitConverter.GetBytes(1L));
         }
 
-        Assert.Equal(previousExpiry, page.Read());
+        Assert.Equal(previousExpiry, page.ReadDeadline());
         var expiryCount = page.ExpiryCount;
-        page.Write(LeasePage.Now + 60_000_000_000);
+        page.WriteDeadline(LeasePage.MonotonicNowNs + 60_000_000_000);
         Assert.Equal(expiryCount + 1, page.ExpiryCount);
-        Assert.True(page.Read() > LeasePage.Now);
+        Assert.True(page.ReadDeadline() > LeasePage.MonotonicNowNs);
         File.Delete(path);
     }
 }

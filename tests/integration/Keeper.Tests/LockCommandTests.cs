@@ -11,7 +11,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests how the keeper supervises commands that run under a lock. The test plays the role of <c>mbr lock run</c>.</summary>
 public sealed class LockCommandTests : IDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly ControlGroup? _group = ControlGroup.TryCreate("membership-test-");
     private readonly CommandDeadline _commandDeadline = CommandDeadline.Create();
@@ -22,9 +22,9 @@ public sealed class LockCommandTests : IDisposable
         await using var keeper = await KeeperHarness.StartAsync();
         await StartProcessesAsync();
         _commandDeadline.Write(CommandDeadline.TimestampAfter(TimeSpan.FromMilliseconds(200)));
-        using var socket = RegisterWithKeeper(keeper, _group!.KillFile);
+        using var socket = RegisterWithKeeper(keeper, _group!.KillFilePath);
 
-        _commandDeadline.Write(CommandDeadline.TimestampAfter(Deadline));
+        _commandDeadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
         await Task.Delay(300);
         Assert.True(_group.IsPopulated);
 
@@ -45,10 +45,10 @@ public sealed class LockCommandTests : IDisposable
         var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await connection.ConnectAsync(listener.LocalEndPoint!);
         using var daemon = await listener.AcceptAsync();
-        using var socket = RegisterWithKeeper(keeper, _group!.KillFile, (int)connection.Handle);
+        using var socket = RegisterWithKeeper(keeper, _group!.KillFilePath, (int)connection.Handle);
         connection.Dispose();   // the keeper still holds the descriptor, so the peer does not see a close
 
-        Assert.Equal(0, await daemon.ReceiveAsync(new byte[1]).WaitAsync(Deadline));
+        Assert.Equal(0, await daemon.ReceiveAsync(new byte[1]).WaitAsync(WaitTimeout));
 
         Assert.False(Directory.Exists(_group.Path) && _group.IsPopulated);
     }
@@ -63,7 +63,7 @@ public sealed class LockCommandTests : IDisposable
 
         using var refused = RegisterWithKeeper(keeper, fakeKillFile);
 
-        Assert.Equal(0, await refused.ReceiveAsync(new byte[1]).WaitAsync(Deadline));   // the keeper closes the connection immediately
+        Assert.Equal(0, await refused.ReceiveAsync(new byte[1]).WaitAsync(WaitTimeout));   // the keeper closes the connection immediately
         Assert.True(_group!.IsPopulated);
         Assert.Empty(await File.ReadAllTextAsync(fakeKillFile));
     }
@@ -72,7 +72,7 @@ public sealed class LockCommandTests : IDisposable
     {
         if (_group is null) return;
         ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
-        Assert.True(SpinWait.SpinUntil(() => _group.ListProcessIds().Count == 0, Deadline));
+        Assert.True(SpinWait.SpinUntil(() => _group.ListProcessIds().Count == 0, WaitTimeout));
         _group.Remove();
         _commandDeadline.Dispose();
     }
@@ -81,17 +81,17 @@ public sealed class LockCommandTests : IDisposable
     private async Task StartProcessesAsync()
     {
         using var process = Process.Start("/bin/sh", ["-c", $"echo $$ > {_group!.Path}/cgroup.procs; setsid -f sleep 300; exec sleep 300"]);
-        await Eventually.HoldsAsync("two processes", Deadline, () => _group.ListProcessIds().Count == 2);
+        await Eventually.HoldsAsync("two processes", WaitTimeout, () => _group.ListProcessIds().Count == 2);
     }
 
-    private Task WaitForCgroupRemovalAsync() => Eventually.HoldsAsync("the cgroup be removed", Deadline, () => !Directory.Exists(_group!.Path));
+    private Task WaitForCgroupRemovalAsync() => Eventually.HoldsAsync("the cgroup be removed", WaitTimeout, () => !Directory.Exists(_group!.Path));
 
     private Socket RegisterWithKeeper(KeeperHarness keeper, string killFile, params int[] connections)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        socket.Connect(new UnixDomainSocketEndPoint(KeeperDirectory.GetCommandSocketPath(keeper.Directory)));
+        socket.Connect(new UnixDomainSocketEndPoint(KeeperDirectory.GetLockCommandSocketPath(keeper.Directory)));
         using var kill = File.OpenHandle(killFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-        PassedDescriptors.Send((int)socket.Handle, Encoding.UTF8.GetBytes(_group!.Name), [(int)kill.DangerousGetHandle(), _commandDeadline.Descriptor, .. connections]);
+        DescriptorPassing.Send((int)socket.Handle, Encoding.UTF8.GetBytes(_group!.RelativePath), [(int)kill.DangerousGetHandle(), _commandDeadline.Descriptor, .. connections]);
         return socket;
     }
 }

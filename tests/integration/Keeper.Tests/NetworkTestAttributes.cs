@@ -6,12 +6,12 @@ namespace Membership.Keeper.Tests;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class NetworkFactAttribute : FactAttribute
 {
-    public NetworkFactAttribute() => Skip = Requirements.Missing("bash", "timeout", "setpriv", "unshare");
+    public NetworkFactAttribute() => Skip = NamespaceTestRequirements.DescribeMissing("bash", "timeout", "setpriv", "unshare");
 }
 
 /// <inheritdoc cref="NetworkFactAttribute"/>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class NetworkTheoryAttribute : TheoryAttribute
 {
-    public NetworkTheoryAttribute() => Skip = Requirements.Missing("bash", "timeout", "setpriv", "unshare");
+    public NetworkTheoryAttribute() => Skip = NamespaceTestRequirements.DescribeMissing("bash", "timeout", "setpriv", "unshare");
 }

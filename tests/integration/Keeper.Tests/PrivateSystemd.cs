@@ -20,7 +20,7 @@ internal sealed class PrivateSystemd : IDisposable
     private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a cgroup (v2), but none can be created on this host");
     private readonly Process _manager;
 
-    private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", StartScript, _group.Name]);
+    private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", StartScript, _group.RelativePath]);
 
     /// <summary>A wrapper command that execs another command in this systemd's mount namespace.</summary>
     public string[] WrapperCommand => ["nsenter", $"--mount=/proc/{_manager.Id}/ns/mnt"];
@@ -50,7 +50,7 @@ internal sealed class PrivateSystemd : IDisposable
     }
 
     /// <summary>Runs <c>systemctl</c> against this instance.</summary>
-    public (int Code, string Output, string Error) Systemctl(params string[] arguments) => Command.Execute(WrapperCommand[0], [.. WrapperCommand[1..], "systemctl", .. arguments]);
+    public (int Code, string Output, string Error) Systemctl(params string[] arguments) => ExternalCommand.Execute(WrapperCommand[0], [.. WrapperCommand[1..], "systemctl", .. arguments]);
 
     /// <summary>Stops this systemd instance and its units.</summary>
     public void Dispose()
@@ -58,7 +58,7 @@ internal sealed class PrivateSystemd : IDisposable
         _ = ProcessCalls.Kill(_manager.Id, ProcessCalls.SignalTerminate);
         _manager.WaitForExit();
         _manager.Dispose();
-        File.WriteAllText(_group.KillFile, "1");   // kills processes left behind by units with KillMode=process
+        File.WriteAllText(_group.KillFilePath, "1");   // kills processes left behind by units with KillMode=process
         _group.Remove();
     }
 }

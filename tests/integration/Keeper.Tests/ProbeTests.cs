@@ -38,8 +38,8 @@ public class ProbeTests
         Assert.Single(await File.ReadAllLinesAsync(hangingProbe + ".runs"));
     }
 
-    private static async Task RequestProbeAsync(TestDaemon daemon, ulong number, int timeoutMs, params string[] command) =>
+    private static async Task RequestProbeAsync(FakeDaemonConnection daemon, ulong number, int timeoutMs, params string[] command) =>
         Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.Probe(number, command, timeoutMs), CancellationToken.None));
 
-    private static async Task<bool?> WaitForProbeResultAsync(TestDaemon daemon, ulong number) => (await daemon.WaitForEventAsync<KeeperEvent.ProbeResult>(keeperEvent => keeperEvent.Number == number)).Succeeded;
+    private static async Task<bool?> WaitForProbeResultAsync(FakeDaemonConnection daemon, ulong number) => (await daemon.WaitForEventAsync<KeeperEvent.ProbeResult>(keeperEvent => keeperEvent.Number == number)).Succeeded;
 }

@@ -13,7 +13,7 @@ public class ProcessResourceTests
     private const string UntilTerminated = "trap 'echo told to end; exit 0' TERM; echo here; while :; do sleep 0.02; done";
     private const string IgnoresTerm = "trap '' TERM; echo here; while :; do sleep 0.02; done";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Process_starts_and_stops_gracefully_on_request()
@@ -24,7 +24,7 @@ public class ProcessResourceTests
         await daemon.StartShellProcessAsync("web", 1, UntilTerminated);
         await daemon.WaitForRunningAsync(1);
         await WaitForOutputAsync(keeper, "web", "here");
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.False(stopped.Failed);
@@ -44,7 +44,7 @@ public class ProcessResourceTests
         await WaitForOutputAsync(keeper, "web", "here");
 
         var sinceStop = Stopwatch.StartNew();
-        await daemon.StopAsync("web", 1, timeoutAtStopMs);
+        await daemon.StopResourceAsync("web", 1, timeoutAtStopMs);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.True(sinceStop.ElapsedMilliseconds >= 300);
@@ -61,9 +61,9 @@ public class ProcessResourceTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartShellProcessAsync("web", 1, script);
         await WaitForOutputAsync(keeper, "web", "here");
-        await Eventually.HoldsAsync("three processes", Deadline, () => keeper.ListResourceProcesses().Count >= 3);
+        await Eventually.HoldsAsync("three processes", WaitTimeout, () => keeper.ListResourceProcesses().Count >= 3);
 
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.Empty(keeper.ListResourceProcesses());
@@ -76,14 +76,14 @@ public class ProcessResourceTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var file = Path.Combine(keeper.Directory, "hidden");
         await daemon.StartShellProcessAsync("web", 1, $"env -i setsid -f /bin/sh -c 'echo $$ > {file}; exec sleep 1000'; exec sleep 1000");
-        await Eventually.HoldsAsync("a hidden process", Deadline, () => File.Exists(file) && File.ReadAllText(file).EndsWith('\n'));
+        await Eventually.HoldsAsync("a hidden process", WaitTimeout, () => File.Exists(file) && File.ReadAllText(file).EndsWith('\n'));
         var hidden = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value;
         Assert.Single(keeper.ListResourceProcesses());
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         await nextDaemon.WaitForStoppedAsync(1);
 
         Assert.True(ProcessEntry.Read(hidden.Key.Id) is not { IsZombie: false } entry || entry.Key != hidden.Key);
@@ -96,9 +96,9 @@ public class ProcessResourceTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartShellProcessAsync("one", 1, "(setsid sleep 1000 &) ; exec sleep 1000");
         await daemon.StartShellProcessAsync("two", 2, "(setsid sleep 1000 &) ; exec sleep 1000");
-        await Eventually.HoldsAsync("four processes", Deadline, () => keeper.ListResourceProcesses().Count == 4);
+        await Eventually.HoldsAsync("four processes", WaitTimeout, () => keeper.ListResourceProcesses().Count == 4);
 
-        await daemon.StopAsync("one", 1);
+        await daemon.StopResourceAsync("one", 1);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.Equal(2, keeper.ListResourceProcesses().Count);
@@ -133,7 +133,7 @@ public class ProcessResourceTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAsync("web", 1, settings);
+        await daemon.StartResourceAsync("web", 1, settings);
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.True(stopped.Failed);
@@ -149,13 +149,13 @@ public class ProcessResourceTests
         await daemon.StartShellProcessAsync("loud", 1, "head -c 100000000 /dev/zero | tr '\\0' 'a' | fold -w 99; echo the end; sleep 1000");
         await daemon.StartShellProcessAsync("web", 2, UntilTerminated);
         await daemon.WaitForRunningAsync(2);
-        await daemon.StopAsync("web", 2);
+        await daemon.StopResourceAsync("web", 2);
         await daemon.WaitForStoppedAsync(2);
         await WaitForOutputAsync(keeper, "loud", "the end");
 
         var files = Directory.GetFiles(Path.Combine(keeper.Directory, "log"), "loud.log*");
         Assert.InRange(files.Length, 1, 2);
-        Assert.All(files, file => Assert.InRange(new FileInfo(file).Length, 1, BoundedLog.FileBytesMax));
+        Assert.All(files, file => Assert.InRange(new FileInfo(file).Length, 1, RotatingResourceLog.FileBytesMax));
         Assert.Contains("bytes of output were suppressed", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "loud.log")), StringComparison.Ordinal);
     }
 
@@ -237,7 +237,7 @@ public class ProcessResourceTests
 
         for (ulong hold = 2; hold < 50; hold++)
         {
-            await daemon.StartAsync($"broken{hold}", hold, """{"command":["/bin/false"]}""");
+            await daemon.StartResourceAsync($"broken{hold}", hold, """{"command":["/bin/false"]}""");
             Assert.Contains("exited with code 1", (await daemon.WaitForStoppedAsync(hold)).Reason, StringComparison.Ordinal);
         }
 
@@ -254,14 +254,14 @@ public class ProcessResourceTests
         var startedAt = TimeProvider.System.GetTimestamp();
         for (ulong hold = 1; hold < 5; hold++)
         {
-            await daemon.StartAsync("broken", hold, """{"command":["/bin/false"]}""");
+            await daemon.StartResourceAsync("broken", hold, """{"command":["/bin/false"]}""");
             await daemon.WaitForStoppedAsync(hold);
         }
 
         Assert.True(TimeProvider.System.GetElapsedTime(startedAt) >= TimeSpan.FromMilliseconds(750));   // the backoff delays are 0, 250 and 500 ms
         Assert.Empty(daemon.Events.OfType<KeeperEvent.PrerequisitesRestored>());
 
-        await daemon.StartAsync("web", 5, $$"""{"command":["{{keeper.Directory}}/disk/web"]}""");
+        await daemon.StartResourceAsync("web", 5, $$"""{"command":["{{keeper.Directory}}/disk/web"]}""");
         await daemon.WaitForStoppedAsync(5);
         Directory.CreateDirectory(Path.Combine(keeper.Directory, "disk"));
         await keeper.WriteExecutableAsync("disk/web", "#!/bin/sh\nexec sleep 1000\n");
@@ -292,8 +292,8 @@ public class ProcessResourceTests
         await daemon.WaitForRunningAsync(1);
 
         await daemon.StartShellProcessAsync("web", 1, UntilTerminated);
-        await Eventually.HoldsAsync("a second Running event", Deadline, () => daemon.Events.OfType<KeeperEvent.Running>().Count() == 2);
-        await daemon.StopAsync("other", 7);
+        await Eventually.HoldsAsync("a second Running event", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Running>().Count() == 2);
+        await daemon.StopResourceAsync("other", 7);
 
         Assert.False((await daemon.WaitForStoppedAsync(7)).Failed);
     }
@@ -313,7 +313,7 @@ public class ProcessResourceTests
     private static Task WaitForOutputAsync(KeeperHarness keeper, string name, string text)
     {
         var path = Path.Combine(keeper.Directory, "log", $"{name}.log");
-        return Eventually.HoldsAsync($"\"{text}\" in the log", Deadline, () => Read().Contains(text, StringComparison.Ordinal), () => Read() is { Length: > 0 } log ? log[..Math.Min(2000, log.Length)] : "no log");
+        return Eventually.HoldsAsync($"\"{text}\" in the log", WaitTimeout, () => Read().Contains(text, StringComparison.Ordinal), () => Read() is { Length: > 0 } log ? log[..Math.Min(2000, log.Length)] : "no log");
 
         string Read()
         {

@@ -23,9 +23,9 @@ public class ResourceOutputTests
         using var process = Process.GetProcessById(keeper.ProcessId);
         var before = process.TotalProcessorTime;
 
-        await daemon.StartAsync("web", 1, $$"""{"script":"{{script}}"}""", type: "script");
+        await daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}"}""", type: "script");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
 
         process.Refresh();
@@ -51,15 +51,15 @@ public class ResourceOutputTests
     public void Log_keeps_the_start_and_end_of_an_output_flood_and_counts_the_suppressed_bytes()
     {
         var path = Path.Combine(Directory.CreateTempSubdirectory("log").FullName, "web.log");
-        using (var log = new BoundedLog(path, TimeProvider.System))
+        using (var log = new RotatingResourceLog(path, TimeProvider.System))
         {
-            log.Add("first\n"u8);
+            log.AppendOutput("first\n"u8);
             var line = new byte[100_000];
             line.AsSpan().Fill((byte)'a');
             line[^1] = (byte)'\n';
-            for (var i = 0; i < 100; i++) log.Add(line);
-            log.Add("the e"u8);
-            log.Add("nd\n"u8);
+            for (var i = 0; i < 100; i++) log.AppendOutput(line);
+            log.AppendOutput("the e"u8);
+            log.AppendOutput("nd\n"u8);
             Assert.True(log.HasSuppressedOutput);
             Assert.Equal("the end", log.LastLine);
         }
@@ -68,7 +68,7 @@ public class ResourceOutputTests
         Assert.EndsWith(" first", lines[0], StringComparison.Ordinal);
         Assert.Contains("bytes of output were suppressed", lines[^2], StringComparison.Ordinal);
         Assert.EndsWith(" the end", lines[^1], StringComparison.Ordinal);
-        Assert.InRange(new FileInfo(path).Length, BoundedLog.RateLimitBytes, BoundedLog.FileBytesMax);
+        Assert.InRange(new FileInfo(path).Length, RotatingResourceLog.RateLimitBytes, RotatingResourceLog.FileBytesMax);
         Directory.Delete(Path.GetDirectoryName(path)!, recursive: true);
     }
 }

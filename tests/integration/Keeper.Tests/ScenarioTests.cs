@@ -33,13 +33,13 @@ public class ScenarioTests
         await daemon.DisposeAsync();
     }
 
-    private static async Task RunStepAsync(string step, KeeperHarness keeper, TestDaemon daemon)
+    private static async Task RunStepAsync(string step, KeeperHarness keeper, FakeDaemonConnection daemon)
     {
         var words = step.Split(' ');
         var holdNumber = ulong.TryParse(words[^1], out var hold) ? hold : 0;
         switch (step)
         {
-            case "lease ends": keeper.Lease.Write(0); break;
+            case "lease ends": keeper.Lease.WriteDeadline(0); break;
             case "lease begins": keeper.GrantLease(TimeSpan.FromMinutes(1)); break;
             case "keeper freezes": _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop); break;
             case "keeper wakes": _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue); break;
@@ -48,7 +48,7 @@ public class ScenarioTests
             case "left": Assert.NotEmpty(keeper.ListResourceProcesses()); break;
             case "nothing left": await keeper.WaitForNoResourceProcessesAsync(); break;
             case var _ when words[0] == "start": await daemon.StartShellProcessAsync(words[1], holdNumber, ResourceScript); break;
-            case var _ when words[0] == "stop": await daemon.StopAsync(words[1], holdNumber); break;
+            case var _ when words[0] == "stop": await daemon.StopResourceAsync(words[1], holdNumber); break;
             case var _ when words[0] == "runs": await daemon.WaitForRunningAsync(holdNumber); break;
             case var _ when words[0] == "holds": Assert.Equal(holdNumber, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive).Hold); break;
             case var _ when words[0] == "stopped": Assert.False((await daemon.WaitForStoppedAsync(holdNumber)).LeaseEnded); break;

@@ -9,10 +9,10 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests the resource type <c>script</c>: services that an init script or a heartbeat resource script starts in the background.</summary>
 public class ScriptResourceTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>An init-style script that stores its service's process id in a file next to itself. The argument before the action is that file's extension.</summary>
-    private const string Service = """
+    private const string ServiceInitScript = """
         #!/bin/sh
         file="$0.$1"
         alive() { [ -s "$file" ] && kill -0 "$(cat "$file")" 2>/dev/null; }
@@ -29,7 +29,7 @@ public class ScriptResourceTests
     public async Task Script_service_survives_a_keeper_crash_and_the_restarted_keeper_stops_it(bool statusIsText)
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        var script = await keeper.WriteExecutableAsync("service", Service);
+        var script = await keeper.WriteExecutableAsync("service", ServiceInitScript);
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
             await StartAsync(daemon, script, $$""","environment":{"WHO":"web"},"status_is_text":{{(statusIsText ? "true" : "false")}}""");
@@ -43,7 +43,7 @@ public class ScriptResourceTests
         Assert.Equal([service], keeper.ListResourceProcesses());
 
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);
         Assert.Empty(keeper.ListResourceProcesses());
     }
@@ -53,11 +53,11 @@ public class ScriptResourceTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var script = await keeper.WriteExecutableAsync("service", Service.Replace("exit 3", "exit 32", StringComparison.Ordinal));   // mountpoint exits with this code
+        var script = await keeper.WriteExecutableAsync("service", ServiceInitScript.Replace("exit 3", "exit 32", StringComparison.Ordinal));   // mountpoint exits with this code
 
         await StartAsync(daemon, script, "");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -67,7 +67,7 @@ public class ScriptResourceTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var script = await keeper.WriteExecutableAsync("service", Service);
+        var script = await keeper.WriteExecutableAsync("service", ServiceInitScript);
         await StartAsync(daemon, script, ""","check_interval_ms":20""");
         await daemon.WaitForRunningAsync(1);
 
@@ -83,12 +83,12 @@ public class ScriptResourceTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var script = await keeper.WriteExecutableAsync("service", Service);
+        var script = await keeper.WriteExecutableAsync("service", ServiceInitScript);
         await File.WriteAllTextAsync($"{script}.stuck", "");
         await StartAsync(daemon, script, "", stopTimeoutMs: 300);
         await daemon.WaitForRunningAsync(1);
 
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.Empty(keeper.ListResourceProcesses());
@@ -117,8 +117,8 @@ public class ScriptResourceTests
         await daemon.WaitForRunningAsync(1);
         await File.WriteAllTextAsync($"{script}.stuck", "");
 
-        await daemon.StopAsync("web", 1);
-        await Eventually.HoldsAsync("a second stop attempt", Deadline, () => daemon.Events.OfType<KeeperEvent.Stopped>().Any() || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
+        await daemon.StopResourceAsync("web", 1);
+        await Eventually.HoldsAsync("a second stop attempt", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Any() || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
 
         File.Delete($"{script}.stuck");
@@ -164,9 +164,9 @@ public class ScriptResourceTests
         await StartAsync(daemon, script, ""","check_interval_ms":20,"check_timeout_ms":1000000""");
         await daemon.WaitForRunningAsync(1);
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await Eventually.HoldsAsync("a status query hang", Deadline, () => File.Exists($"{script}.asked"));
+        await Eventually.HoldsAsync("a status query hang", WaitTimeout, () => File.Exists($"{script}.asked"));
 
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
 
         Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
         Assert.Empty(keeper.ListResourceProcesses());
@@ -177,10 +177,10 @@ public class ScriptResourceTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await StartAsync(daemon, await keeper.WriteExecutableAsync("service", Service), "");
+        await StartAsync(daemon, await keeper.WriteExecutableAsync("service", ServiceInitScript), "");
         await daemon.WaitForRunningAsync(1);
 
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.True(stopped.LeaseEnded);
@@ -204,8 +204,8 @@ public class ScriptResourceTests
         await daemon.WaitForRunningAsync(1);
         var service = await ReadServiceProcessIdAsync(script);
 
-        keeper.Lease.Write(0);
-        await Eventually.HoldsAsync("the service process exit", Deadline, () => ProcessEntry.Read(service) is not { IsZombie: false });
+        keeper.Lease.WriteDeadline(0);
+        await Eventually.HoldsAsync("the service process exit", WaitTimeout, () => ProcessEntry.Read(service) is not { IsZombie: false });
 
         await File.WriteAllTextAsync($"{script}.go", "");
         Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
@@ -244,7 +244,7 @@ public class ScriptResourceTests
 
         await StartAsync(daemon, script, ""","status_is_text":true,"check_interval_ms":20""");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -280,15 +280,15 @@ public class ScriptResourceTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAsync("web", 1, settings, type: "script");
+        await daemon.StartResourceAsync("web", 1, settings, type: "script");
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.True(stopped.Failed);
         Assert.Contains(reason, stopped.Reason, StringComparison.Ordinal);
     }
 
-    private static Task StartAsync(TestDaemon daemon, string script, string extraSettings, int stopTimeoutMs = 10_000) =>
-        daemon.StartAsync("web", 1, $$"""{"script":"{{script}}","arguments":["pid"]{{extraSettings}}}""", stopTimeoutMs, "script");
+    private static Task StartAsync(FakeDaemonConnection daemon, string script, string extraSettings, int stopTimeoutMs = 10_000) =>
+        daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}","arguments":["pid"]{{extraSettings}}}""", stopTimeoutMs, "script");
 
     private static async Task<int> ReadServiceProcessIdAsync(string script) => int.Parse(await File.ReadAllTextAsync($"{script}.pid"), System.Globalization.CultureInfo.InvariantCulture);
 }

@@ -8,7 +8,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests the keeper's handling of invalid protocol lines, daemon reconnections and command-line arguments.</summary>
 public class SocketTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData("no json")]
@@ -66,7 +66,7 @@ public class SocketTests
         await using var first = await keeper.ConnectDaemonAsync();
         await using var second = await keeper.ConnectDaemonAsync();
 
-        await Eventually.HoldsAsync("the first connection close", Deadline, () => first.IsDisconnected);
+        await Eventually.HoldsAsync("the first connection close", WaitTimeout, () => first.IsDisconnected);
         await second.StartShellProcessAsync("web", 1, "sleep 1000");
 
         await second.WaitForRunningAsync(1);
@@ -85,12 +85,12 @@ public class SocketTests
     [Theory]
     [InlineData(ExitCode.Ok, "usage:", "--help")]
     [InlineData(ExitCode.Ok, "membership-keeper ", "--version")]
-    [InlineData(ExitCode.Usage, "unknown option --dirr", "--dirr", "x")]
-    [InlineData(ExitCode.Usage, "--dir requires a directory", "--dir")]
-    [InlineData(ExitCode.InputOutput, "cannot use directory", "--dir", "/proc/nowhere")]
+    [InlineData(ExitCode.UsageError, "unknown option --dirr", "--dirr", "x")]
+    [InlineData(ExitCode.UsageError, "--dir requires a directory", "--dir")]
+    [InlineData(ExitCode.IoError, "cannot use directory", "--dir", "/proc/nowhere")]
     public async Task Command_line_produces_the_expected_exit_code_and_message(int expectedCode, string text, params string[] arguments)
     {
-        var (exitCode, output) = await KeeperHarness.ExecuteAsync(arguments);
+        var (exitCode, output) = await KeeperHarness.RunKeeperToExitAsync(arguments);
 
         Assert.Equal(expectedCode, exitCode);
         Assert.Contains(text, output, StringComparison.Ordinal);
@@ -105,7 +105,7 @@ public class SocketTests
 
     private static async Task<KeeperEvent> NextAsync(LineReader lines)
     {
-        using var limit = new CancellationTokenSource(Deadline);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         var line = await lines.ReadAsync(limit.Token) ?? throw new EndOfStreamException();
         Assert.True(KeeperJson.TryRead(line.Span, out KeeperEvent? keeperEvent, out var error), error);
         return keeperEvent;

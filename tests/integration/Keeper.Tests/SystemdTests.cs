@@ -17,7 +17,7 @@ public class SystemdTests
         {
             await StartAsync(daemon);
             await daemon.WaitForRunningAsync(1);
-            await daemon.ScanAsync(1);
+            await daemon.ScanUnmanagedResourcesAsync(1);
         }
 
         Assert.Contains("web: unit web.service is enabled to start at boot, but only the cluster may start it. Run: systemctl disable web.service", keeper.Log, StringComparison.Ordinal);
@@ -26,7 +26,7 @@ public class SystemdTests
         Assert.Equal(0, systemd.Systemctl("is-active", Unit).Code);
 
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
-        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.StopResourceAsync("web", 1);
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);
         Assert.NotEqual(0, systemd.Systemctl("is-active", Unit).Code);
     }
@@ -53,7 +53,7 @@ public class SystemdTests
         systemd.Systemctl("kill", "--signal=SIGKILL", Unit);
 
         Assert.Contains("unit web.service is failed (signal)", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
-        await daemon.StartAsync("other", 2, """{"unit":"other.service"}""", type: "systemd");
+        await daemon.StartResourceAsync("other", 2, """{"unit":"other.service"}""", type: "systemd");
         Assert.Contains("other.service not found", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
     }
 
@@ -66,7 +66,7 @@ public class SystemdTests
         await StartAsync(daemon);
         await daemon.WaitForRunningAsync(1);
 
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
 
         Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
         Assert.NotEqual(0, systemd.Systemctl("is-active", Unit).Code);
@@ -85,10 +85,10 @@ public class SystemdTests
             """);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAsync("web", 1, """{"script":"web"}""", stopTimeoutMs: 1_000_000, type: "script");
+        await daemon.StartResourceAsync("web", 1, """{"script":"web"}""", stopTimeoutMs: 1_000_000, type: "script");
         await daemon.WaitForRunningAsync(1);
 
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
 
         Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
         Assert.NotEqual(0, systemd.Systemctl("is-active", Unit).Code);
@@ -105,11 +105,11 @@ public class SystemdTests
         await StartAsync(daemon);
         await daemon.WaitForRunningAsync(1);
 
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
         Assert.Equal("inactive", systemd.Systemctl("is-active", "main.service").Output.Trim());
 
-        await daemon.StartAsync("web", 2, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
+        await daemon.StartResourceAsync("web", 2, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
         await daemon.WaitForRunningAsync(2);
         systemd.Systemctl("kill", "--signal=SIGKILL", "main.service");
         Assert.Contains("its member unit main.service is failed (signal)", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
@@ -124,18 +124,18 @@ public class SystemdTests
         await StartAsync(daemon);
         await daemon.WaitForRunningAsync(1);
 
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
-        Assert.NotEqual(0, Command.Execute("pgrep", "-f", "^/bin/sleep 98765$").Code);
+        Assert.NotEqual(0, ExternalCommand.Execute("pgrep", "-f", "^/bin/sleep 98765$").Code);
     }
 
-    private static Task StartAsync(TestDaemon daemon) => daemon.StartAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
+    private static Task StartAsync(FakeDaemonConnection daemon) => daemon.StartResourceAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
 }
 
 /// <summary>Marks a test that starts a private systemd. Where that is not possible, the test is skipped with the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class SystemdFactAttribute : FactAttribute
 {
-    public SystemdFactAttribute() => Skip = Requirements.Missing("unshare", "nsenter", "systemctl") ?? new CgroupFactAttribute().Skip;
+    public SystemdFactAttribute() => Skip = NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "systemctl") ?? new CgroupFactAttribute().Skip;
 }

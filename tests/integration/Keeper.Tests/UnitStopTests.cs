@@ -7,16 +7,16 @@ namespace Membership.Keeper.Tests;
 /// <remarks>A file represents the workload, so no signal can stop it. <c>DIR/docker</c> simulates the client of a container engine.</remarks>
 public class UnitStopTests
 {
-    private const string Oneshot = "Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload start\n";
-    private const string Attached = "ExecStart=DIR/docker run\n";
-    private const string Daemon = "ExecStart=DIR/workload run\n";
-    private const string Stop = "ExecStop=DIR/workload stop\n";
+    private const string OneshotUnitLines = "Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload start\n";
+    private const string AttachedContainerUnitLine = "ExecStart=DIR/docker run\n";
+    private const string DaemonUnitLine = "ExecStart=DIR/workload run\n";
+    private const string ExecStopLine = "ExecStop=DIR/workload stop\n";
 
     /// <summary>A container client that forwards SIGTERM. With the default KillMode, systemd could send SIGTERM to its <c>rm</c> as well.</summary>
-    private const string Forwarding = "ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nKillMode=mixed\n";
+    private const string SignalForwardingUnitLine = "ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nKillMode=mixed\n";
 
     /// <summary>The script that simulates the workload. Its stop action blocks while the file <c>slow</c> exists.</summary>
-    private const string Workload = """
+    private const string WorkloadScript = """
         #!/bin/sh
         cd "$(dirname "$0")" || exit
         case "$1" in
@@ -29,43 +29,43 @@ public class UnitStopTests
         esac
         """;
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [SystemdTheory]
-    [InlineData(Oneshot + Stop)]
-    [InlineData(Attached + Stop)]
-    [InlineData(Daemon + Stop)]   // nothing in this unit indicates an external workload
-    [InlineData(Daemon + Stop + "KillMode=none")]
-    [InlineData(Daemon + "ExecStop=/bin/true\n" + Stop + "KillMode=process")]
-    [InlineData(Attached + "ExecStopPost=DIR/workload stop")]
-    [InlineData(Forwarding)]
-    [InlineData(Forwarding + "ExecStopPost=/bin/true")]
+    [InlineData(OneshotUnitLines + ExecStopLine)]
+    [InlineData(AttachedContainerUnitLine + ExecStopLine)]
+    [InlineData(DaemonUnitLine + ExecStopLine)]   // nothing in this unit indicates an external workload
+    [InlineData(DaemonUnitLine + ExecStopLine + "KillMode=none")]
+    [InlineData(DaemonUnitLine + "ExecStop=/bin/true\n" + ExecStopLine + "KillMode=process")]
+    [InlineData(AttachedContainerUnitLine + "ExecStopPost=DIR/workload stop")]
+    [InlineData(SignalForwardingUnitLine)]
+    [InlineData(SignalForwardingUnitLine + "ExecStopPost=/bin/true")]
     [InlineData("Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload fork\nExecStop=DIR/workload signal")]
     public async Task Unit_stop_commands_run_to_completion_when_the_lease_expires(string unit)
     {
-        await using var node = await Node.StartAsync(unit);
+        await using var node = await SystemdTestNode.StartAsync(unit);
         await node.AwaitFileAsync("running");
 
-        node.Keeper.Lease.Write(0);
+        node.Keeper.Lease.WriteDeadline(0);
 
         Assert.True((await node.Daemon.WaitForStoppedAsync(1)).LeaseEnded);
         Assert.False(node.HasFile("running"));
     }
 
     [SystemdTheory]
-    [InlineData(Oneshot + "ExecStop=/bin/sh -c 'exit 32'", "ExecStop failed with exit code 32", false)]
-    [InlineData(Oneshot + "ExecStop=/bin/sh -c 'exit 32'", "ExecStop failed with exit code 32", true)]
-    [InlineData(Oneshot + "ExecStopPost=/bin/false", "ExecStopPost failed with exit code 1", true)]
-    [InlineData(Oneshot + "ExecStop=/bin/sleep 1000\nTimeoutStopSec=500ms", "stop timed out", true)]
-    [InlineData(Attached + "ExecStop=/bin/false", "ExecStop failed with exit code 1", false)]
-    [InlineData(Attached + "ExecStop=/bin/false", "ExecStop failed with exit code 1", true)]
-    [InlineData(Daemon + "ExecStop=/bin/false\nEnvironment=MEMBERSHIP_WORKLOAD=external", "ExecStop failed with exit code 1", true)]
+    [InlineData(OneshotUnitLines + "ExecStop=/bin/sh -c 'exit 32'", "ExecStop failed with exit code 32", false)]
+    [InlineData(OneshotUnitLines + "ExecStop=/bin/sh -c 'exit 32'", "ExecStop failed with exit code 32", true)]
+    [InlineData(OneshotUnitLines + "ExecStopPost=/bin/false", "ExecStopPost failed with exit code 1", true)]
+    [InlineData(OneshotUnitLines + "ExecStop=/bin/sleep 1000\nTimeoutStopSec=500ms", "stop timed out", true)]
+    [InlineData(AttachedContainerUnitLine + "ExecStop=/bin/false", "ExecStop failed with exit code 1", false)]
+    [InlineData(AttachedContainerUnitLine + "ExecStop=/bin/false", "ExecStop failed with exit code 1", true)]
+    [InlineData(DaemonUnitLine + "ExecStop=/bin/false\nEnvironment=MEMBERSHIP_WORKLOAD=external", "ExecStop failed with exit code 1", true)]
     public async Task Unit_with_a_failed_stop_is_not_reported_stopped_until_the_operator_resets_it(string unit, string reason, bool leaseExpires)
     {
-        await using var node = await Node.StartAsync(unit);
+        await using var node = await SystemdTestNode.StartAsync(unit);
 
-        if (leaseExpires) node.Keeper.Lease.Write(0);
-        else await node.Daemon.StopAsync("app", 1, stopTimeoutMs: 100);
+        if (leaseExpires) node.Keeper.Lease.WriteDeadline(0);
+        else await node.Daemon.StopResourceAsync("app", 1, stopTimeoutMs: 100);
 
         await node.AssertStopIsStuckAsync(reason);
         await node.ResetFailedAndWaitForStopAsync();
@@ -75,10 +75,10 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Unconfirmed_stop_survives_keeper_restart_and_systemd_reload_and_ends_watchdog_feeding()
     {
-        await using var node = await Node.StartAsync(Oneshot + "ExecStop=/bin/false");
-        var watchdog = new WatchdogFile(node.Keeper);
+        await using var node = await SystemdTestNode.StartAsync(OneshotUnitLines + "ExecStop=/bin/false");
+        var watchdog = new FakeWatchdogDevice(node.Keeper);
         await node.Daemon.ConfigureWatchdogAsync(watchdog.Path);
-        await node.Daemon.StopAsync("app", 1, stopTimeoutMs: 100);
+        await node.Daemon.StopResourceAsync("app", 1, stopTimeoutMs: 100);
         await node.AssertStopIsStuckAsync("ExecStop failed");
 
         await node.Keeper.KillKeeperAsync();
@@ -86,10 +86,10 @@ public class UnitStopTests
         await node.RestartKeeperAsync();
         await node.Daemon.ConfigureWatchdogAsync(watchdog.Path);
         await watchdog.WaitUntilFedAsync();
-        node.Keeper.Lease.Write(0);
+        node.Keeper.Lease.WriteDeadline(0);
 
         await node.AssertStopIsStuckAsync("may still be running");
-        await watchdog.WaitUntilUnfedAsync();
+        await watchdog.WaitUntilFeedingStopsAsync();
         await node.ResetFailedAndWaitForStopAsync();
         await watchdog.WaitUntilFedAsync();
     }
@@ -98,15 +98,15 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Running_stop_command_survives_lease_expiry_and_a_keeper_restart()
     {
-        await using var node = await Node.StartAsync(Attached + Stop);
+        await using var node = await SystemdTestNode.StartAsync(AttachedContainerUnitLine + ExecStopLine);
         await node.Keeper.WriteExecutableAsync("slow", "");
-        await node.Daemon.StopAsync("app", 1);
+        await node.Daemon.StopResourceAsync("app", 1);
         await node.AwaitFileAsync("stopping");
 
         await node.Keeper.KillKeeperAsync();
         await node.RestartKeeperAsync();
-        node.Keeper.Lease.Write(0);
-        await Eventually.HoldsAsync("the main process be killed", Deadline, () => node.Show("MainPID") == "0");
+        node.Keeper.Lease.WriteDeadline(0);
+        await Eventually.HoldsAsync("the main process be killed", WaitTimeout, () => node.GetUnitProperty("MainPID") == "0");
         Assert.Empty(node.Daemon.Events.OfType<KeeperEvent.Stopped>());
         File.Delete(Path.Combine(node.Keeper.Directory, "slow"));
 
@@ -118,9 +118,9 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Keeper_started_after_lease_expiry_reports_a_failed_stop_to_the_daemon()
     {
-        await using var node = await Node.StartAsync(Oneshot + "ExecStop=/bin/false");
+        await using var node = await SystemdTestNode.StartAsync(OneshotUnitLines + "ExecStop=/bin/false");
         await node.Keeper.KillKeeperAsync();
-        node.Keeper.Lease.Write(0);
+        node.Keeper.Lease.WriteDeadline(0);
 
         await node.RestartKeeperAsync();
 
@@ -131,7 +131,7 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Killed_container_client_does_not_prove_that_the_workload_has_stopped()
     {
-        await using var node = await Node.StartAsync(Attached + Stop);
+        await using var node = await SystemdTestNode.StartAsync(AttachedContainerUnitLine + ExecStopLine);
 
         node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
@@ -143,7 +143,7 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Container_client_exiting_with_an_error_counts_as_the_end_of_the_workload()
     {
-        await using var node = await Node.StartAsync("ExecStart=DIR/docker crash\n" + Stop);
+        await using var node = await SystemdTestNode.StartAsync("ExecStart=DIR/docker crash\n" + ExecStopLine);
 
         await node.Keeper.WriteExecutableAsync("crashes", "");
 
@@ -154,7 +154,7 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Failed_unit_start_is_not_treated_as_a_failed_stop()
     {
-        await using var node = await Node.StartAsync("Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n" + Stop, waitForRunning: false);
+        await using var node = await SystemdTestNode.StartAsync("Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n" + ExecStopLine, waitForRunning: false);
 
         Assert.True((await node.Daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -163,10 +163,10 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Unit_start_interrupted_by_lease_expiry_is_not_reported_stopped()
     {
-        await using var node = await Node.StartAsync("Type=oneshot\nRemainAfterExit=yes\n" + Daemon + Stop, waitForRunning: false);
+        await using var node = await SystemdTestNode.StartAsync("Type=oneshot\nRemainAfterExit=yes\n" + DaemonUnitLine + ExecStopLine, waitForRunning: false);
         await node.AwaitFileAsync("running");
 
-        node.Keeper.Lease.Write(0);
+        node.Keeper.Lease.WriteDeadline(0);
 
         await node.AssertStopIsStuckAsync("ExecStop has not run");
         await node.ResetFailedAndWaitForStopAsync();
@@ -179,15 +179,15 @@ public class UnitStopTests
     [InlineData("crash")]
     public async Task Ordinary_daemon_counts_as_stopped_once_its_processes_exit_even_if_ExecStop_fails(string cause)
     {
-        await using var node = await Node.StartAsync(Daemon + "ExecStop=/bin/false");
+        await using var node = await SystemdTestNode.StartAsync(DaemonUnitLine + "ExecStop=/bin/false");
 
-        if (cause == "stop") await node.Daemon.StopAsync("app", 1, stopTimeoutMs: 10_000);
-        else if (cause == "lease") node.Keeper.Lease.Write(0);
+        if (cause == "stop") await node.Daemon.StopResourceAsync("app", 1, stopTimeoutMs: 10_000);
+        else if (cause == "lease") node.Keeper.Lease.WriteDeadline(0);
         else node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
         await node.Daemon.WaitForStoppedAsync(1);
         Assert.DoesNotContain(node.Daemon.Events, static keeperEvent => keeperEvent is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
-        Assert.Equal("0", node.Show("MainPID"));
+        Assert.Equal("0", node.GetUnitProperty("MainPID"));
     }
 
     [SystemdTheory]
@@ -195,7 +195,7 @@ public class UnitStopTests
     [InlineData("ExecStart=/bin/sh -c 'systemctl is-active other; exec DIR/workload run'")]
     public async Task Unit_that_only_resembles_a_container_client_is_treated_as_an_ordinary_daemon(string unit)
     {
-        await using var node = await Node.StartAsync(unit);
+        await using var node = await SystemdTestNode.StartAsync(unit);
 
         node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
@@ -206,11 +206,11 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Unit_is_not_reported_stopped_if_a_member_unit_fails_to_stop()
     {
-        await using var node = await Node.StartAsync(
+        await using var node = await SystemdTestNode.StartAsync(
             "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[Unit]\nWants=part.service",
-            part: Oneshot + "ExecStop=/bin/false\n[Unit]\nPartOf=app.service\nBefore=app.service");
+            part: OneshotUnitLines + "ExecStop=/bin/false\n[Unit]\nPartOf=app.service\nBefore=app.service");
 
-        node.Keeper.Lease.Write(0);
+        node.Keeper.Lease.WriteDeadline(0);
 
         await node.AssertStopIsStuckAsync("systemctl reset-failed part.service");
         await node.ResetFailedAndWaitForStopAsync();
@@ -229,38 +229,38 @@ public class UnitStopTests
                 status) [ -e "$0.pid" ] || exit 3 ;;
             esac
             """);
-        await daemon.StartAsync("app", 1, $$"""{"script":"{{script}}"}""", stopTimeoutMs: 60_000, type: "script");
+        await daemon.StartResourceAsync("app", 1, $$"""{"script":"{{script}}"}""", stopTimeoutMs: 60_000, type: "script");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("app", 1);
-        await Eventually.HoldsAsync("the stop action begin", Deadline, () => !File.Exists($"{script}.pid"));
+        await daemon.StopResourceAsync("app", 1);
+        await Eventually.HoldsAsync("the stop action begin", WaitTimeout, () => !File.Exists($"{script}.pid"));
 
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
 
         await daemon.WaitForStoppedAsync(1);
         Assert.False(File.Exists($"{script}.mounted"));
     }
 
     /// <summary>A private systemd with the unit app.service, and a keeper that runs this unit as a resource.</summary>
-    private sealed class Node(PrivateSystemd systemd, KeeperHarness keeper, TestDaemon daemon) : IAsyncDisposable
+    private sealed class SystemdTestNode(PrivateSystemd systemd, KeeperHarness keeper, FakeDaemonConnection daemon) : IAsyncDisposable
     {
         public PrivateSystemd Systemd => systemd;
 
         public KeeperHarness Keeper => keeper;
 
-        public TestDaemon Daemon { get; private set; } = daemon;
+        public FakeDaemonConnection Daemon { get; private set; } = daemon;
 
-        public static async Task<Node> StartAsync(string unit, bool waitForRunning = true, string? part = null)
+        public static async Task<SystemdTestNode> StartAsync(string unit, bool waitForRunning = true, string? part = null)
         {
             var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
             var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand, useFakeWatchdog: true);
-            var node = new Node(systemd, keeper, await keeper.ConnectDaemonAsync());
+            var node = new SystemdTestNode(systemd, keeper, await keeper.ConnectDaemonAsync());
             try
             {
-                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" }) await keeper.WriteExecutableAsync(name, Workload);
+                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" }) await keeper.WriteExecutableAsync(name, WorkloadScript);
                 string Text(string lines) => $"[Service]\n{lines.Replace("DIR", keeper.Directory, StringComparison.Ordinal)}\n";
                 if (part is not null) systemd.AddUnit("part.service", Text(part));
                 systemd.AddUnit("app.service", Text(unit));
-                await node.Daemon.StartAsync("app", 1, """{"unit":"app.service","check_interval_ms":200}""",
+                await node.Daemon.StartResourceAsync("app", 1, """{"unit":"app.service","check_interval_ms":200}""",
                     stopTimeoutMs: 100, type: "systemd");
                 if (waitForRunning) await node.Daemon.WaitForRunningAsync(1);
                 return node;
@@ -275,9 +275,9 @@ public class UnitStopTests
         public bool HasFile(string file) => File.Exists(Path.Combine(keeper.Directory, file));
 
         public Task AwaitFileAsync(string file) =>
-            Eventually.HoldsAsync($"the file {file} appear", Deadline, () => HasFile(file), () => keeper.Log);
+            Eventually.HoldsAsync($"the file {file} appear", WaitTimeout, () => HasFile(file), () => keeper.Log);
 
-        public string Show(string property) => systemd.Systemctl("show", $"--property={property}", "--value", "app").Output.Trim();
+        public string GetUnitProperty(string property) => systemd.Systemctl("show", $"--property={property}", "--value", "app").Output.Trim();
 
         public async Task RestartKeeperAsync()
         {

@@ -13,7 +13,7 @@ public class UnmanagedResourceScanTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        var found = await daemon.ScanAsync(1,
+        var found = await daemon.ScanUnmanagedResourcesAsync(1,
             new KeeperCommand.AddScanTarget("own-ip", "ip", """{"address":"127.0.0.1/8"}"""),
             new KeeperCommand.AddScanTarget("other-ip", "ip", """{"address":"192.0.2.7/24"}"""),
             new KeeperCommand.AddScanTarget("up", "script", """{"script":"/bin/true"}"""),
@@ -34,10 +34,10 @@ public class UnmanagedResourceScanTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         KeeperCommand.AddScanTarget[] targets = [.. Units.Select(static unit => new KeeperCommand.AddScanTarget(unit, "systemd", $$"""{"unit":"{{unit}}.service"}"""))];
 
-        Assert.Equal(["db"], await daemon.ScanAsync(1, targets));
+        Assert.Equal(["db"], await daemon.ScanUnmanagedResourcesAsync(1, targets));
 
-        await daemon.StartAsync("db", 1, """{"unit":"db.service"}""", type: "systemd");
+        await daemon.StartResourceAsync("db", 1, """{"unit":"db.service"}""", type: "systemd");
         await daemon.WaitForRunningAsync(1);
-        Assert.Empty(await daemon.ScanAsync(2, targets));
+        Assert.Empty(await daemon.ScanUnmanagedResourcesAsync(2, targets));
     }
 }

@@ -8,7 +8,7 @@ public class UnmonitoredScriptTests
 {
     private const string Exclusive = ""","confirms_stop":true""";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData("exit 0", "", "status start stop")]
@@ -22,9 +22,9 @@ public class UnmonitoredScriptTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await WriteAsync(keeper, body);
 
-        await daemon.StartAsync("helper", 1, Settings(script, extraSettings), type: "script");
+        await daemon.StartResourceAsync("helper", 1, Settings(script, extraSettings), type: "script");
         await daemon.WaitForRunningAsync(1);
-        await daemon.StopAsync("helper", 1);
+        await daemon.StopResourceAsync("helper", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
         Assert.Equal(calls, await ReadCallsAsync(script));
@@ -37,7 +37,7 @@ public class UnmonitoredScriptTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await WriteAsync(keeper, "echo running");
 
-        Assert.Empty(await daemon.ScanAsync(1, new KeeperCommand.AddScanTarget("helper", "script", Settings(script, ""))));
+        Assert.Empty(await daemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("helper", "script", Settings(script, ""))));
         Assert.False(File.Exists($"{script}.calls"));
     }
 
@@ -47,10 +47,10 @@ public class UnmonitoredScriptTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await WriteAsync(keeper, """[ "$1" = start ]""");
-        await daemon.StartAsync("helper", 1, Settings(script, ""), stopTimeoutMs: 100, type: "script");
+        await daemon.StartResourceAsync("helper", 1, Settings(script, ""), stopTimeoutMs: 100, type: "script");
         await daemon.WaitForRunningAsync(1);
 
-        await daemon.StopAsync("helper", 1);
+        await daemon.StopResourceAsync("helper", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -64,13 +64,13 @@ public class UnmonitoredScriptTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await WriteAsync(keeper, $"""[ ! -e "$0.repaired" ] || exit 0{"\n"}{body}""");
-        await daemon.StartAsync("disk", 1, Settings(script, extraSettings), stopTimeoutMs: 100, type: "script");
+        await daemon.StartResourceAsync("disk", 1, Settings(script, extraSettings), stopTimeoutMs: 100, type: "script");
         await daemon.WaitForRunningAsync(1);
 
-        await daemon.StopAsync("disk", 1);
+        await daemon.StopResourceAsync("disk", 1);
 
         // The second stop is the last one within the stop timeout, so a third shows that the keeper did not accept the result.
-        await Eventually.HoldsAsync("a third stop", Deadline, () => File.ReadAllLines($"{script}.calls").Count(static call => call == "stop") >= 3);
+        await Eventually.HoldsAsync("a third stop", WaitTimeout, () => File.ReadAllLines($"{script}.calls").Count(static call => call == "stop") >= 3);
         await File.WriteAllTextAsync($"{script}.repaired", "");
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -84,14 +84,14 @@ public class UnmonitoredScriptTests
         var script = await WriteAsync(keeper, body);
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAsync("helper", 1, Settings(script, extraSettings), type: "script");
+            await daemon.StartResourceAsync("helper", 1, Settings(script, extraSettings), type: "script");
             await daemon.WaitForRunningAsync(1);
         }
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
-        await nextDaemon.StopAsync("helper", 1);
+        await nextDaemon.StopResourceAsync("helper", 1);
 
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);
         Assert.Equal(calls, await ReadCallsAsync(script));
@@ -104,8 +104,8 @@ public class UnmonitoredScriptTests
         var script = await WriteAsync(keeper, """[ "$1" != start ] || sleep 1000""");
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAsync("helper", 1, Settings(script, ""), type: "script");
-            await Eventually.HoldsAsync("the start action begin", Deadline, () => File.Exists($"{script}.calls") && File.ReadAllLines($"{script}.calls").Contains("start"));
+            await daemon.StartResourceAsync("helper", 1, Settings(script, ""), type: "script");
+            await Eventually.HoldsAsync("the start action begin", WaitTimeout, () => File.Exists($"{script}.calls") && File.ReadAllLines($"{script}.calls").Contains("start"));
         }
 
         await keeper.KillKeeperAsync();

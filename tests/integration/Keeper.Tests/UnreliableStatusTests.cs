@@ -7,7 +7,7 @@ namespace Membership.Keeper.Tests;
 public class UnreliableStatusTests
 {
     private const string Unit = "web.service";
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Status_query_that_hangs_once_is_reported_and_one_that_keeps_hanging_fails_the_resource()
@@ -22,14 +22,14 @@ public class UnreliableStatusTests
                 status) [ ! -e "$0.hangs" ] || sleep 1000; test -e "$0.up" ;;
             esac
             """);
-        await daemon.StartAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
+        await daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.WaitForRunningAsync(1);
 
         await File.WriteAllTextAsync($"{script}.hangs", "");
         var problem = await daemon.WaitForEventAsync<KeeperEvent.Troubled>();
         Assert.Equal((HeldResourceProblem.Unknown, $"script {script} did not respond to a status query within 1000 ms"), (problem.Trouble, problem.Reason));
         File.Delete($"{script}.hangs");
-        await Eventually.HoldsAsync("the resource be reported as running again", Deadline, () => daemon.Events.OfType<KeeperEvent.Running>().Count() == 2);
+        await Eventually.HoldsAsync("the resource be reported as running again", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Running>().Count() == 2);
 
         // The stop cannot complete either while it is unknown whether any part of the service still runs.
         await File.WriteAllTextAsync($"{script}.hangs", "");
@@ -45,13 +45,13 @@ public class UnreliableStatusTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync(version: null);
         var script = await keeper.WriteExecutableAsync("service", "#!/bin/sh\n[ \"$1\" != status ] || [ ! -e \"$0.hangs\" ] || sleep 1000\n[ \"$1\" != stop ] || touch \"$0.gone\"\n[ \"$1\" != status ] || [ ! -e \"$0.gone\" ]\n");
-        await daemon.StartAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
+        await daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.WaitForRunningAsync(1);
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await Eventually.HoldsAsync("the keeper log the status timeout", Deadline, () => keeper.Log.Contains("did not respond to a status query within", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the keeper log the status timeout", WaitTimeout, () => keeper.Log.Contains("did not respond to a status query within", StringComparison.Ordinal));
         File.Delete($"{script}.hangs");
 
-        await daemon.StopAsync("web", 1);
+        await daemon.StopResourceAsync("web", 1);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Troubled>());
@@ -63,7 +63,7 @@ public class UnreliableStatusTests
         using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sleep 2\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":20}""", type: "systemd");
+        await daemon.StartResourceAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":20}""", type: "systemd");
         await daemon.WaitForRunningAsync(1);
         var mainPid = systemd.Systemctl("show", "--property=MainPID", Unit).Output;
 
@@ -72,7 +72,7 @@ public class UnreliableStatusTests
 
         Assert.Equal(0, systemd.Systemctl("restart", Unit).Code);
         await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Trouble == HeldResourceProblem.Starting);
-        await Eventually.HoldsAsync("the resource be reported as running again", Deadline, () => daemon.Events[^1] is KeeperEvent.Running);
+        await Eventually.HoldsAsync("the resource be reported as running again", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
     }
 
@@ -82,7 +82,7 @@ public class UnreliableStatusTests
         using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sh -c 'test ! -e /run/broken && exec sleep 1000'\nRestart=always\nRestartSec=5\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":1000000}""", type: "systemd");
+        await daemon.StartResourceAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":1000000}""", type: "systemd");
         await daemon.WaitForRunningAsync(1);
 
         systemd.Systemctl("kill", "--signal=SIGKILL", Unit);
@@ -100,10 +100,10 @@ public class UnreliableStatusTests
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAsync("old", 1, """{"script":"old"}""", type: "script");
+        await daemon.StartResourceAsync("old", 1, """{"script":"old"}""", type: "script");
 
         Assert.Contains("its unit old.service is masked on this node, so its init.d script does nothing. Run: systemctl unmask old.service", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
-        Assert.Empty(await daemon.ScanAsync(1, new KeeperCommand.AddScanTarget("old", "script", """{"script":"old"}""")));
+        Assert.Empty(await daemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("old", "script", """{"script":"old"}""")));
     }
 
     [SystemdFact]
@@ -121,11 +121,11 @@ public class UnreliableStatusTests
             """);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAsync("old", 1, """{"script":"old"}""", stopTimeoutMs: 1000, type: "script");
+        await daemon.StartResourceAsync("old", 1, """{"script":"old"}""", stopTimeoutMs: 1000, type: "script");
         await daemon.WaitForRunningAsync(1);
 
         Assert.Equal(0, systemd.Systemctl("mask", "--runtime", "old").Code);
-        await daemon.StopAsync("old", 1);
+        await daemon.StopResourceAsync("old", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
         Assert.Empty(keeper.ListResourceProcesses());
@@ -147,11 +147,11 @@ public class UnreliableStatusTests
             """);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAsync("disk", 1, """{"script":"disk"}""", stopTimeoutMs: 100, type: "script");
+        await daemon.StartResourceAsync("disk", 1, """{"script":"disk"}""", stopTimeoutMs: 100, type: "script");
         await daemon.WaitForRunningAsync(1);
 
         Assert.Equal(0, systemd.Systemctl("mask", "--runtime", "disk").Code);
-        await daemon.StopAsync("disk", 1);
+        await daemon.StopResourceAsync("disk", 1);
         await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Reason.Contains("Run: systemctl unmask disk.service", StringComparison.Ordinal));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
 

@@ -16,7 +16,7 @@ public class UnresponsiveDiskTests
         sys.stdin.read()
         """;
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [FileLeaseFact]
     public async Task Start_on_a_hung_disk_blocks_no_other_resource_and_completes_when_the_disk_responds()
@@ -30,18 +30,18 @@ public class UnresponsiveDiskTests
         using var holder = Process.Start(startInfo)!;   // never null: Process.Start throws on failure
         Assert.Equal("held", await holder.StandardOutput.ReadLineAsync());
 
-        await daemon.StartAsync("far", 2, $$$"""{"command":["{{{program}}}","one two"],"directory":"/usr","environment":{"a.b":"c"}}""");
-        await Eventually.HoldsAsync("the output pipe be opened, just before the process is spawned", Deadline, () => File.Exists(Path.Combine(keeper.Directory, "output", "2")));
+        await daemon.StartResourceAsync("far", 2, $$$"""{"command":["{{{program}}}","one two"],"directory":"/usr","environment":{"a.b":"c"}}""");
+        await Eventually.HoldsAsync("the output pipe be opened, just before the process is spawned", WaitTimeout, () => File.Exists(Path.Combine(keeper.Directory, "output", "2")));
         await daemon.StartShellProcessAsync("other", 3, "exec sleep 1000");
         await daemon.WaitForRunningAsync(3);
-        await daemon.StopAsync("other", 3);
+        await daemon.StopResourceAsync("other", 3);
         await daemon.WaitForStoppedAsync(3);
         await File.WriteAllTextAsync($"{program}.end", "");
         Assert.Contains("exited with code 3", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
 
         holder.StandardInput.Close();
         await holder.WaitForExitAsync();
-        await Eventually.HoldsAsync("the blocked process start", Deadline, () => File.Exists($"{program}.said") && File.ReadAllText($"{program}.said").EndsWith('\n'));
+        await Eventually.HoldsAsync("the blocked process start", WaitTimeout, () => File.Exists($"{program}.said") && File.ReadAllText($"{program}.said").EndsWith('\n'));
         Assert.Equal($"{Assert.Single(keeper.ListResourceProcesses())} {program} one two /usr a.b=c\n", await File.ReadAllTextAsync($"{program}.said"));
     }
 }
@@ -52,6 +52,6 @@ internal sealed class FileLeaseFactAttribute : FactAttribute
 {
     public FileLeaseFactAttribute()
     {
-        if (Command.Find("python3") is null) Skip = "Python is not installed (Debian: apt-get install python3).";
+        if (ExternalCommand.FindExecutable("python3") is null) Skip = "Python is not installed (Debian: apt-get install python3).";
     }
 }

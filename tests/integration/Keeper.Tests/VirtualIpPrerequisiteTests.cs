@@ -10,11 +10,11 @@ public class VirtualIpPrerequisiteTests
     [InlineData("../l0", "network interface ../l0 not found")]
     public async Task Start_failure_names_the_missing_interface(string interfaceName, string reason)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAddressAsync(1, TwoHosts.VirtualIPv4, interfaceName);
+        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4, interfaceName);
 
         Assert.Contains(reason, (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
     }
@@ -24,18 +24,18 @@ public class VirtualIpPrerequisiteTests
     [InlineData("net_raw", "CAP_NET_RAW")]
     public async Task Start_failure_names_the_missing_network_capability(string capability, string reason)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace, ["setpriv", $"--bounding-set=-{capability}", $"--inh-caps=-{capability}"]);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAddressAsync(1, TwoHosts.VirtualIPv4);
+        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
 
         Assert.Contains(reason, (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
-        Assert.False(network.HasAddress(TwoHosts.VirtualIPv4));
+        Assert.False(network.HasAddress(TwoHostNetwork.VirtualIPv4));
         await AssertProcessResourcesStillWorkAsync(daemon);
     }
 
-    private static async Task AssertProcessResourcesStillWorkAsync(TestDaemon daemon)
+    private static async Task AssertProcessResourcesStillWorkAsync(FakeDaemonConnection daemon)
     {
         await daemon.StartShellProcessAsync("web", 2, "exec sleep 1000");
         await daemon.WaitForRunningAsync(2);

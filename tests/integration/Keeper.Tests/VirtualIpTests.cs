@@ -6,28 +6,28 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests virtual IPs (resource type <c>ip</c>) as seen from another host on the same link.</summary>
 public class VirtualIpTests
 {
-    private const string IPv4 = TwoHosts.VirtualIPv4;
-    private const string IPv6 = TwoHosts.VirtualIPv6;
+    private const string IPv4 = TwoHostNetwork.VirtualIPv4;
+    private const string IPv6 = TwoHostNetwork.VirtualIPv6;
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [NetworkTheory]
     [InlineData(IPv4)]
     [InlineData(IPv6)]
     public async Task Virtual_ip_responds_after_start_and_no_longer_after_stop(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
-        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.IsReachable(address));
-        await daemon.StopAsync("web-ip", 1);
+        await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
+        await daemon.StopResourceAsync("web-ip", 1);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.False(network.IsReachable(address));
-        Assert.DoesNotContain("membership_", network.Run("nft", "list", "ruleset"), StringComparison.Ordinal);
+        Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
     }
 
     [NetworkTheory]
@@ -35,51 +35,51 @@ public class VirtualIpTests
     [InlineData(IPv6)]
     public async Task Virtual_ip_stops_responding_at_lease_expiry_even_if_the_keeper_is_frozen(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
-        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.IsReachable(address));
+        await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
 
         // Freeze the keeper only after it has passed the shorter lease to the kernel.
         keeper.GrantLease(TimeSpan.FromSeconds(3));
-        await Eventually.HoldsAsync("the nftables guard be renewed", Deadline, () => !network.Run("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
-        Native.Signal(keeper.ProcessId, Native.SignalStop);
+        await Eventually.HoldsAsync("the nftables guard be renewed", WaitTimeout, () => !network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
+        LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalStop);
         try
         {
-            await Eventually.HoldsAsync("the lease expire", Deadline, () => LeasePage.Now > keeper.Lease.Read());
+            await Eventually.HoldsAsync("the lease expire", WaitTimeout, () => LeasePage.MonotonicNowNs > keeper.Lease.ReadDeadline());
             await Eventually.HoldsAsync("the virtual IP stop responding", TimeSpan.FromSeconds(1), () => !network.IsReachable(address));
-            Assert.Contains(address, network.Ip(1, "address"), StringComparison.Ordinal);
+            Assert.Contains(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
         }
         finally
         {
-            Native.Signal(keeper.ProcessId, Native.SignalContinue);
+            LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalContinue);
         }
 
         Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
-        Assert.DoesNotContain(address, network.Ip(1, "address"), StringComparison.Ordinal);
+        Assert.DoesNotContain(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
     }
 
     [NetworkTheory]
     [InlineData(IPv4)]
     public async Task Virtual_ip_is_released_when_its_interface_loses_carrier(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
 
-        network.PullCable();
+        network.UnplugKeeperHost();
         var stopped = await daemon.WaitForStoppedAsync(1);
-        await daemon.StartAddressAsync(2, address);
+        await daemon.StartVirtualIpAsync(2, address);
         var refused = await daemon.WaitForStoppedAsync(2);
 
         Assert.True(stopped.Failed);
         Assert.Contains("lost its carrier", stopped.Reason, StringComparison.Ordinal);
         Assert.Contains("no carrier", refused.Reason, StringComparison.Ordinal);
-        Assert.DoesNotContain(address, network.Ip(1, "address"), StringComparison.Ordinal);
+        Assert.DoesNotContain(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
     }
 
     [NetworkTheory]
@@ -87,17 +87,17 @@ public class VirtualIpTests
     [InlineData(IPv6)]
     public async Task Starting_a_virtual_ip_updates_stale_neighbour_cache_entries(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
         var bareAddress = address.Split('/')[0];
         var macAddress = network.GetMacAddress(1);
-        network.Ip(2, "neighbour", "replace", bareAddress, "lladdr", "02:00:00:00:00:99", "dev", "l0", "nud", "stale");
+        network.RunIpCommand(2, "neighbour", "replace", bareAddress, "lladdr", "02:00:00:00:00:99", "dev", "l0", "nud", "stale");
 
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
 
-        string ShowNeighbourEntry() => network.Ip(2, "neighbour", "show", bareAddress);
-        await Eventually.HoldsAsync("the neighbour learn the new MAC address", Deadline, () => ShowNeighbourEntry().Contains(macAddress, StringComparison.Ordinal), ShowNeighbourEntry);
+        string ShowNeighbourEntry() => network.RunIpCommand(2, "neighbour", "show", bareAddress);
+        await Eventually.HoldsAsync("the neighbour learn the new MAC address", WaitTimeout, () => ShowNeighbourEntry().Contains(macAddress, StringComparison.Ordinal), ShowNeighbourEntry);
     }
 
     [NetworkTheory]
@@ -105,15 +105,15 @@ public class VirtualIpTests
     [InlineData(IPv6)]
     public async Task Flushed_nftables_guard_is_restored_without_stopping_the_virtual_ip(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
 
-        network.Run("nft", "flush", "ruleset");
-        await Eventually.HoldsAsync("the nftables guard be restored", Deadline, () => network.Run("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
-        await Eventually.HoldsAsync("the virtual IP respond", Deadline, () => network.IsReachable(address));
+        network.RunProgramOnKeeperHost("nft", "flush", "ruleset");
+        await Eventually.HoldsAsync("the nftables guard be restored", WaitTimeout, () => network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
 
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
         Assert.Contains("flush ruleset", keeper.Log, StringComparison.Ordinal);
@@ -123,17 +123,17 @@ public class VirtualIpTests
     [InlineData(IPv4)]
     public async Task Virtual_ip_stops_responding_at_lease_expiry_even_if_the_keeper_is_dead(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
         keeper.GrantLease(TimeSpan.FromSeconds(3));
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
         Assert.True(network.IsReachable(address));
 
         await keeper.KillKeeperAsync();
 
-        await Eventually.HoldsAsync("the lease expire", Deadline, () => LeasePage.Now > keeper.Lease.Read());
+        await Eventually.HoldsAsync("the lease expire", WaitTimeout, () => LeasePage.MonotonicNowNs > keeper.Lease.ReadDeadline());
         Assert.True(network.HasAddress(address));
         Assert.False(network.IsReachable(address));
         await keeper.StartKeeperAsync();
@@ -145,18 +145,18 @@ public class VirtualIpTests
     [InlineData(IPv6)]
     public async Task Externally_removed_virtual_ip_is_restored_without_a_failure(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
 
-        network.Ip(1, "address", "delete", address, "dev", "l0");
+        network.RunIpCommand(1, "address", "delete", address, "dev", "l0");
 
-        await Eventually.HoldsAsync("the virtual IP respond again", Deadline, () => network.IsReachable(address));
-        await Eventually.HoldsAsync("the keeper log the cause", Deadline, () => keeper.Log.Contains("after another program removed it from l0", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the virtual IP respond again", WaitTimeout, () => network.IsReachable(address));
+        await Eventually.HoldsAsync("the keeper log the cause", WaitTimeout, () => keeper.Log.Contains("after another program removed it from l0", StringComparison.Ordinal));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
-        await daemon.StopAsync("web-ip", 1);
+        await daemon.StopResourceAsync("web-ip", 1);
         await daemon.WaitForStoppedAsync(1);
         Assert.False(network.HasAddress(address));
     }
@@ -164,17 +164,17 @@ public class VirtualIpTests
     [NetworkFact]
     public async Task Stopping_a_virtual_ip_keeps_the_other_virtual_ips_in_its_subnet()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
         string[] addresses = ["192.0.2.10/24", "192.0.2.11/24"];   // the host has no address of its own in this subnet
         foreach (var (address, hold) in addresses.Zip(new ulong[] { 1, 2 }))
         {
-            await daemon.StartAsync($"ip{hold}", hold, $$"""{"address":"{{address}}","interface":"l0"}""", type: "ip");
+            await daemon.StartResourceAsync($"ip{hold}", hold, $$"""{"address":"{{address}}","interface":"l0"}""", type: "ip");
             await daemon.WaitForRunningAsync(hold);
         }
 
-        await daemon.StopAsync("ip1", 1);
+        await daemon.StopResourceAsync("ip1", 1);
         await daemon.WaitForStoppedAsync(1);
 
         Assert.True(network.HasAddress(addresses[1]));
@@ -184,43 +184,43 @@ public class VirtualIpTests
     [NetworkFact]
     public async Task Virtual_ipv6_address_is_not_chosen_as_the_source_of_outgoing_traffic()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAddressAsync(1, IPv6);
+            await daemon.StartVirtualIpAsync(1, IPv6);
             await daemon.WaitForRunningAsync(1);
         }
 
-        string Route() => network.Ip(1, "-6", "route", "get", "fd98::2");
+        string Route() => network.RunIpCommand(1, "-6", "route", "get", "fd98::2");
         Assert.Contains("src fd98::1 ", Route(), StringComparison.Ordinal);
         await keeper.KillKeeperAsync();
-        network.Ip(1, "address", "change", IPv6, "dev", "l0", "preferred_lft", "forever", "valid_lft", "forever");   // an earlier version added the address with these lifetimes
+        network.RunIpCommand(1, "address", "change", IPv6, "dev", "l0", "preferred_lft", "forever", "valid_lft", "forever");   // an earlier version added the address with these lifetimes
         Assert.Contains("src fd98::100 ", Route(), StringComparison.Ordinal);
         await keeper.StartKeeperAsync();
-        await Eventually.HoldsAsync("the route use the host's own source address", Deadline, () => Route().Contains("src fd98::1 ", StringComparison.Ordinal), Route);
+        await Eventually.HoldsAsync("the route use the host's own source address", WaitTimeout, () => Route().Contains("src fd98::1 ", StringComparison.Ordinal), Route);
     }
 
     [NetworkFact]
     public async Task Virtual_ip_can_start_once_a_missing_interface_is_created_or_recreated()
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
         const string Address = "192.0.2.10/24";
-        void CreateInterface() => network.Ip(1, "link", "add", "link", "l0", "name", "l0.5", "up", "type", "macvlan");
+        void CreateInterface() => network.RunIpCommand(1, "link", "add", "link", "l0", "name", "l0.5", "up", "type", "macvlan");
 
-        await daemon.StartAddressAsync(1, Address, "l0.5");
+        await daemon.StartVirtualIpAsync(1, Address, "l0.5");
         Assert.Contains("network interface l0.5 not found", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         CreateInterface();
         await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(static keeperEvent => keeperEvent.Hold == 1);
-        await daemon.StartAddressAsync(2, Address, "l0.5");
+        await daemon.StartVirtualIpAsync(2, Address, "l0.5");
         await daemon.WaitForRunningAsync(2);
-        network.Ip(1, "link", "delete", "l0.5");
+        network.RunIpCommand(1, "link", "delete", "l0.5");
         Assert.True((await daemon.WaitForStoppedAsync(2)).Failed);
         CreateInterface();
         await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(static keeperEvent => keeperEvent.Hold == 2);
-        await daemon.StartAddressAsync(3, Address, "l0.5");
+        await daemon.StartVirtualIpAsync(3, Address, "l0.5");
         await daemon.WaitForRunningAsync(3);
 
         Assert.True(network.HasAddress(Address));
@@ -230,11 +230,11 @@ public class VirtualIpTests
     [InlineData(IPv4)]
     public async Task Restarted_keeper_adopts_a_running_virtual_ip(string address)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAddressAsync(1, address);
+            await daemon.StartVirtualIpAsync(1, address);
             await daemon.WaitForRunningAsync(1);
         }
 
@@ -244,7 +244,7 @@ public class VirtualIpTests
 
         Assert.Equal(HeldState.Running, Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.True(network.IsReachable(address));
-        await nextDaemon.StopAsync("web-ip", 1);
+        await nextDaemon.StopResourceAsync("web-ip", 1);
         await nextDaemon.WaitForStoppedAsync(1);
         Assert.False(network.IsReachable(address));
     }
@@ -256,13 +256,13 @@ public class VirtualIpTests
     [InlineData("192.0.2.1", "no route")]
     public async Task Duplicate_invalid_or_unroutable_virtual_ip_is_rejected(string address, string reason)
     {
-        using var network = new TwoHosts();
+        using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartAddressAsync(1, address);
+        await daemon.StartVirtualIpAsync(1, address);
 
         Assert.Contains(reason, (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
-        Assert.Contains("10.98.0.1/24", network.Ip(1, "address"), StringComparison.Ordinal);
+        Assert.Contains("10.98.0.1/24", network.RunIpCommand(1, "address"), StringComparison.Ordinal);
     }
 }

@@ -8,18 +8,18 @@ public class WatchdogDescriptorStoreTests
 {
     private const string Unit = "keeper.service";
 
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [SystemdFact]
     public async Task Watchdog_stays_armed_across_a_keeper_restart_and_is_disarmed_when_the_unit_stops()
     {
         using var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
         await using var keeper = await StartUnitAsync(systemd);
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await using (var daemon = await keeper.ConnectDaemonWhenListeningAsync()) Assert.Equal(10_000, (await daemon.ConfigureWatchdogAsync(watchdog.Path, isTrusted: true)).WatchdogMs);
 
         Assert.Equal(0, systemd.Systemctl("kill", "--signal=KILL", Unit).Code);
-        await Eventually.HoldsAsync("the keeper stop listening", Deadline, async () => !await IsListeningAsync(keeper));
+        await Eventually.HoldsAsync("the keeper stop listening", WaitTimeout, async () => !await IsListeningAsync(keeper));
         await using var nextDaemon = await keeper.ConnectDaemonWhenListeningAsync();
 
         Assert.Equal(10_000, (await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).WatchdogMs);
@@ -35,18 +35,18 @@ public class WatchdogDescriptorStoreTests
     {
         using var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
         await using var keeper = await StartUnitAsync(systemd);
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await using var daemon = await keeper.ConnectDaemonWhenListeningAsync();
         await daemon.ConfigureWatchdogAsync(watchdog.Path);
-        await daemon.StartDiskAsync(await keeper.WriteExecutableAsync("disk", WatchdogFile.DiskScript), isExclusive: true);
+        await daemon.StartDiskResourceAsync(await keeper.WriteExecutableAsync("disk", FakeWatchdogDevice.DiskScript), isExclusive: true);
         await daemon.WaitForRunningAsync(1);
 
         Assert.Equal(0, systemd.Systemctl("stop", "--no-block", Unit).Code);
         await daemon.WaitForEventAsync<KeeperEvent.Leaving>();
         await daemon.Connection.SendAsync(new KeeperCommand.Leave(), CancellationToken.None);
-        await Eventually.HoldsAsync("the keeper exit", Deadline, () => daemon.IsDisconnected);
+        await Eventually.HoldsAsync("the keeper exit", WaitTimeout, () => daemon.IsDisconnected);
 
-        await watchdog.WaitUntilUnfedAsync();
+        await watchdog.WaitUntilFeedingStopsAsync();
     }
 
     [SystemdFact]
@@ -54,9 +54,9 @@ public class WatchdogDescriptorStoreTests
     {
         using var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
         await using var keeper = await StartUnitAsync(systemd);
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await using var daemon = await keeper.ConnectDaemonWhenListeningAsync();
-        void Run(params string[] command) => Command.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], .. command]);
+        void Run(params string[] command) => ExternalCommand.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], .. command]);
         Run("mount", "--bind", "/bin/false", "/usr/bin/systemctl");   // affects only the mount namespace of this private systemd
 
         var unconfirmed = await daemon.ConfigureWatchdogAsync(watchdog.Path, isTrusted: true);

@@ -16,7 +16,7 @@ public sealed class WatchdogDriverTests : IDisposable
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var watchdog = new WatchdogFile(keeper, $"hpwdt 1 {trait}");
+        var watchdog = new FakeWatchdogDevice(keeper, $"hpwdt 1 {trait}");
 
         await daemon.ConfigureWatchdogAsync(watchdog.Path);
 
@@ -29,7 +29,7 @@ public sealed class WatchdogDriverTests : IDisposable
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var watchdog = new WatchdogFile(keeper, "hpwdt 1000 fixed-pretimeout");
+        var watchdog = new FakeWatchdogDevice(keeper, "hpwdt 1000 fixed-pretimeout");
         await File.AppendAllTextAsync(watchdog.Path, "time 15\n");
 
         Assert.Equal(0, (await daemon.ConfigureWatchdogAsync(watchdog.Path)).WatchdogMs);

@@ -17,7 +17,7 @@ public class WatchdogTests
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var watchdog = new WatchdogFile(keeper, driver);
+        var watchdog = new FakeWatchdogDevice(keeper, driver);
 
         var status = await daemon.ConfigureWatchdogAsync(watchdog.Path);
 
@@ -31,7 +31,7 @@ public class WatchdogTests
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var watchdog = new WatchdogFile(keeper, "timer 1000");
+        var watchdog = new FakeWatchdogDevice(keeper, "timer 1000");
         await File.AppendAllTextAsync(watchdog.Path, "time 5\n");
 
         var status = await daemon.ConfigureWatchdogAsync(watchdog.Path);
@@ -47,24 +47,24 @@ public class WatchdogTests
     public async Task After_lease_expiry_the_watchdog_is_fed_only_if_no_adopted_exclusive_resource_remains(bool? isExclusive)
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
-        var disk = await keeper.WriteExecutableAsync("disk", WatchdogFile.DiskScript);
+        var disk = await keeper.WriteExecutableAsync("disk", FakeWatchdogDevice.DiskScript);
         await using (var first = await keeper.ConnectDaemonAsync())
         {
-            await first.StartDiskAsync(disk, isExclusive);
+            await first.StartDiskResourceAsync(disk, isExclusive);
             await first.WaitForRunningAsync(1);
         }
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await daemon.ConfigureWatchdogAsync(watchdog.Path);
         await watchdog.WaitUntilFedAsync();
 
         await File.WriteAllTextAsync($"{disk}.busy", "");
-        keeper.Lease.Write(0);
+        keeper.Lease.WriteDeadline(0);
         if (isExclusive is false) await watchdog.WaitUntilFedAsync();
-        else await watchdog.WaitUntilUnfedAsync();
+        else await watchdog.WaitUntilFeedingStopsAsync();
 
         File.Delete($"{disk}.busy");
         await daemon.WaitForStoppedAsync(1);
@@ -75,26 +75,26 @@ public class WatchdogTests
     public async Task Resource_made_exclusive_while_running_ends_watchdog_feeding_even_after_a_keeper_restart()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
-        var disk = await keeper.WriteExecutableAsync("disk", WatchdogFile.DiskScript);
+        var disk = await keeper.WriteExecutableAsync("disk", FakeWatchdogDevice.DiskScript);
         await using (var first = await keeper.ConnectDaemonAsync())
         {
-            await first.StartDiskAsync(disk, isExclusive: false);
+            await first.StartDiskResourceAsync(disk, isExclusive: false);
             await first.WaitForRunningAsync(1);
-            await first.StartDiskAsync(disk, isExclusive: true);
-            await first.ScanAsync(1);   // the scan result proves that the keeper has processed the earlier commands
+            await first.StartDiskResourceAsync(disk, isExclusive: true);
+            await first.ScanUnmanagedResourcesAsync(1);   // the scan result proves that the keeper has processed the earlier commands
         }
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
         Assert.True((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources.Single().Exclusive);
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await daemon.ConfigureWatchdogAsync(watchdog.Path);
         await watchdog.WaitUntilFedAsync();
 
         await File.WriteAllTextAsync($"{disk}.busy", "");
-        keeper.Lease.Write(0);
-        await watchdog.WaitUntilUnfedAsync();
+        keeper.Lease.WriteDeadline(0);
+        await watchdog.WaitUntilFeedingStopsAsync();
         File.Delete($"{disk}.busy");
     }
 
@@ -103,14 +103,14 @@ public class WatchdogTests
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await daemon.ConfigureWatchdogAsync(watchdog.Path);
         await watchdog.WaitUntilFedAsync();
 
-        Command.Run("kill", "-STOP", $"{keeper.ProcessId}");
-        await watchdog.WaitUntilUnfedAsync();
+        ExternalCommand.Run("kill", "-STOP", $"{keeper.ProcessId}");
+        await watchdog.WaitUntilFeedingStopsAsync();
 
-        Command.Run("kill", "-CONT", $"{keeper.ProcessId}");
+        ExternalCommand.Run("kill", "-CONT", $"{keeper.ProcessId}");
         await watchdog.WaitUntilFedAsync();
     }
 
@@ -119,15 +119,15 @@ public class WatchdogTests
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var (one, other) = (new WatchdogFile(keeper), new WatchdogFile(keeper));
+        var (one, other) = (new FakeWatchdogDevice(keeper), new FakeWatchdogDevice(keeper));
         await daemon.ConfigureWatchdogAsync(one.Path);
-        await daemon.StartDiskAsync(await keeper.WriteExecutableAsync("disk", WatchdogFile.DiskScript), isExclusive: true);
+        await daemon.StartDiskResourceAsync(await keeper.WriteExecutableAsync("disk", FakeWatchdogDevice.DiskScript), isExclusive: true);
         await daemon.WaitForRunningAsync(1);
 
         await daemon.Connection.SendAsync(new KeeperCommand.ConfigureWatchdog(other.Path, false), CancellationToken.None);
         await daemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(keeperEvent => keeperEvent.Reason == $"{one.Path} stays armed until all exclusive resources on this node have stopped");
         await one.WaitUntilFedAsync();
-        await daemon.StopAsync("disk", 1);
+        await daemon.StopResourceAsync("disk", 1);
 
         await one.WaitUntilDisarmedAsync();
         await other.WaitUntilFedAsync();
@@ -141,7 +141,7 @@ public class WatchdogTests
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
         await using var second = await KeeperHarness.StartAsync(useFakeWatchdog: true);
-        var watchdog = new WatchdogFile(keeper);
+        var watchdog = new FakeWatchdogDevice(keeper);
         await using (var daemon = await second.ConnectDaemonAsync()) await daemon.ConfigureWatchdogAsync(watchdog.Path);
 
         await using var lateDaemon = await keeper.ConnectDaemonAsync();

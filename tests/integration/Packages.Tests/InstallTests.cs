@@ -7,7 +7,7 @@ using Xunit;
 namespace Membership.Packages.Tests;
 
 /// <summary>Tests installing and using the NuGet packages as a user would, starting from an empty folder.</summary>
-public sealed class InstallTests(PackageFolder packages) : IClassFixture<PackageFolder>
+public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<NuGetPackageFixture>
 {
     private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");   // The "Embedded Source" kind of the portable PDB format.
 
@@ -37,7 +37,7 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
             """);
 
         packages.RunDotnet(program, "package", "add", "Grpc.Net.Client", "--no-restore");
-        packages.RunDotnet(program, "package", "add", "Membership.Client", "--version", PackageFolder.OldVersion);
+        packages.RunDotnet(program, "package", "add", "Membership.Client", "--version", NuGetPackageFixture.OldVersion);
 
         packages.RunDotnet(program, "package", "add", "Membership.Client");
 
@@ -88,13 +88,13 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
     public void Source_link_points_to_the_commit_when_the_repository_has_a_public_url()
     {
         var clone = Path.Combine(packages.Path, "clone");
-        Command.Run("git", "clone", "--quiet", "--depth", "1", $"file://{DaemonProgram.RepositoryRoot}", clone);
-        Command.Run("git", "-C", clone, "remote", "set-url", "origin", "https://github.com/example/membership.git");
+        ExternalCommand.Run("git", "clone", "--quiet", "--depth", "1", $"file://{ExecutablesUnderTest.RepositoryRoot}", clone);
+        ExternalCommand.Run("git", "-C", clone, "remote", "set-url", "origin", "https://github.com/example/membership.git");
         var outputFolder = Directory.CreateDirectory(Path.Combine(clone, "src", "Client", "obj", "Debug", "net10.0")).FullName;
 
         packages.RunDotnet(clone, "msbuild", "src/Client", "-t:GenerateSourceLinkFile");
 
-        var commit = Command.Run("git", "-C", clone, "rev-parse", "HEAD").Trim();
+        var commit = ExternalCommand.Run("git", "-C", clone, "rev-parse", "HEAD").Trim();
         Assert.Contains($"/example/membership/{commit}/*", File.ReadAllText(Path.Combine(outputFolder, "Membership.Client.sourcelink.json")), StringComparison.Ordinal);
     }
 }

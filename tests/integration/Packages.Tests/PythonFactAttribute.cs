@@ -9,6 +9,6 @@ public sealed class PythonFactAttribute : FactAttribute
 {
     public PythonFactAttribute()
     {
-        if (Command.Find("python3") is null) Skip = "Python is not installed (Debian: apt-get install python3).";
+        if (ExternalCommand.FindExecutable("python3") is null) Skip = "Python is not installed (Debian: apt-get install python3).";
     }
 }

@@ -27,8 +27,8 @@ public sealed class SurfaceTests
     [Fact]
     public void ApiCompat_finds_no_breaking_change_since_the_last_release()
     {
-        var (code, output, error) = Command.Execute(
-            "dotnet", Product.HangTimeout, "msbuild", Product.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo", "-nodeReuse:false",
+        var (code, output, error) = ExternalCommand.Execute(
+            "dotnet", ProgramsUnderTest.HangTimeout, "msbuild", ProgramsUnderTest.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo", "-nodeReuse:false",
             $"-p:Current={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}",
             $"-p:Runtime={Path.GetDirectoryName(typeof(object).Assembly.Location)}");
 
@@ -39,7 +39,7 @@ public sealed class SurfaceTests
     [Fact]
     public void Optional_parameters_keep_their_defaults()
     {
-        var released = ListDefaults(Product.GetDataPath("cafea3b/assemblies"));
+        var released = ListDefaults(ProgramsUnderTest.GetDataPath("cafea3b/assemblies"));
 
         Assert.NotEmpty(released);
         Assert.Empty(released.Except(ListDefaults(AppContext.BaseDirectory)));

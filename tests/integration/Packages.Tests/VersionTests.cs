@@ -17,7 +17,7 @@ public sealed class VersionTests : IDisposable
     {
         _tree = Path.Combine(_root, "tree");
         foreach (var folder in new[] { "scripts", "src", "proto" }) Directory.CreateDirectory(Path.Combine(_tree, folder));
-        File.Copy(Path.Combine(DaemonProgram.RepositoryRoot, "scripts", "last-change.sh"), Path.Combine(_tree, "scripts", "last-change.sh"));
+        File.Copy(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "scripts", "last-change.sh"), Path.Combine(_tree, "scripts", "last-change.sh"));
         foreach (var file in new[] { "src/one.cs", "src/two.cs", "proto/one.proto", "Directory.Build.props" }) Write(file, FirstCommitTime - 60);
     }
 
@@ -67,10 +67,10 @@ public sealed class VersionTests : IDisposable
     private void Commit(long time)
     {
         Git("add", "--all");
-        Command.Run("env", $"GIT_COMMITTER_DATE=@{time} +0000", "git", "-C", _tree, "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--quiet", "--message", "change");
+        ExternalCommand.Run("env", $"GIT_COMMITTER_DATE=@{time} +0000", "git", "-C", _tree, "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--quiet", "--message", "change");
     }
 
-    private void Git(params string[] arguments) => Command.Run("git", ["-C", _tree, .. arguments]);
+    private void Git(params string[] arguments) => ExternalCommand.Run("git", ["-C", _tree, .. arguments]);
 
     private void Write(string file, long time)
     {
@@ -81,5 +81,5 @@ public sealed class VersionTests : IDisposable
 
     private static DateTime Time(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).UtcDateTime;
 
-    private static long LastChange(string tree) => long.Parse(Command.Run(Path.Combine(tree, "scripts", "last-change.sh")), NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture);
+    private static long LastChange(string tree) => long.Parse(ExternalCommand.Run(Path.Combine(tree, "scripts", "last-change.sh")), NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture);
 }

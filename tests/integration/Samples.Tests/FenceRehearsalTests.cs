@@ -22,17 +22,17 @@ public sealed partial class FenceRehearsalTests : IDisposable
     [Fact]
     public void A_frozen_node_is_fenced_by_the_sample_agent_and_stays_off()
     {
-        var root = DaemonProgram.RepositoryRoot;
+        var root = ExecutablesUnderTest.RepositoryRoot;
         File.Copy(Path.Combine(root, "samples/FenceAgent/fence_rehearsal"), Path.Combine(_folder, "fence_rehearsal"));
         var blocks = ShellBlock().Matches(File.ReadAllText(Path.Combine(root, "docs/operating/fence-agents.md")));
         var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");   // a random subnet avoids conflicts with concurrent test runs
         var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value))
             .Replace("127.0.77.", network, StringComparison.Ordinal);
-        var path = $"{Path.GetDirectoryName(DaemonProgram.Cli)}:{Path.GetDirectoryName(DaemonProgram.Daemon)}:"
+        var path = $"{Path.GetDirectoryName(ExecutablesUnderTest.CliPath)}:{Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath)}:"
             + Environment.GetEnvironmentVariable("PATH");
 
-        var (code, output, error) = Command.Execute(
-            "env", TimeSpan.FromSeconds(2 * LimitSeconds), "-C", _folder, $"PATH={path}", $"DOTNET_ROOT={DaemonProgram.DotnetRoot}",
+        var (code, output, error) = ExternalCommand.Execute(
+            "env", TimeSpan.FromSeconds(2 * LimitSeconds), "-C", _folder, $"PATH={path}", $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}",
             "timeout", $"{LimitSeconds}", "bash", "-euc", $"{Cleanup}{commands}wait");
 
         Assert.True(code == 0, $"{output}{error}{string.Concat(Directory.GetFiles(_folder, "*.log").Select(File.ReadAllText))}");

@@ -5,7 +5,7 @@ using Xunit;
 namespace Membership.Samples.Tests;
 
 /// <summary>Runs the README's example programs and their shell commands in the documented order.</summary>
-public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IClassFixture<SampleCluster>, IClassFixture<ReadmeFolder>
+public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture folder) : IClassFixture<SampleCluster>, IClassFixture<ReadmeProjectFixture>
 {
     /// <summary>The README heading above the example that joins a group.</summary>
     public const string GroupExampleHeading = "## From C#";
@@ -15,9 +15,9 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IC
     [Fact]
     public async Task Readme_group_example_has_at_most_ten_lines_joins_a_group_and_prints_messages()
     {
-        var program = ReadmeFolder.ReadProgram("README.md", GroupExampleHeading);
+        var program = ReadmeProjectFixture.ReadProgram("README.md", GroupExampleHeading);
         Assert.True(program.Split('\n').Length <= 10, program);
-        var commands = ReadmeFolder.ReadCommands("README.md", GroupExampleHeading);
+        var commands = ReadmeProjectFixture.ReadCommands("README.md", GroupExampleHeading);
         Assert.Equal(2, commands.Length);   // one block before the program and one after it
 
         await using var first = folder.Start("hello.cs", program, commands[1], cluster.Socket(1));
@@ -30,7 +30,7 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IC
     [Fact]
     public async Task Readme_lock_example_waits_until_the_other_instance_releases_the_lock()
     {
-        var (program, command) = (ReadmeFolder.ReadProgram("README.md", LockExampleHeading), ReadmeFolder.ReadCommands("README.md", LockExampleHeading)[0]);
+        var (program, command) = (ReadmeProjectFixture.ReadProgram("README.md", LockExampleHeading), ReadmeProjectFixture.ReadCommands("README.md", LockExampleHeading)[0]);
 
         await using var first = folder.Start("orders.cs", program, command, cluster.Socket(1));
         await first.WaitForLineAsync("its token", static line => ParseFencingToken(line) > 0);
@@ -46,9 +46,9 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IC
     [Fact]
     public void Package_readme_shows_the_same_example_as_the_main_readme()
     {
-        var withoutDirectives = string.Join('\n', ReadmeFolder.ReadProgram("README.md", GroupExampleHeading).Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
+        var withoutDirectives = string.Join('\n', ReadmeProjectFixture.ReadProgram("README.md", GroupExampleHeading).Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
 
-        Assert.Equal(withoutDirectives, ReadmeFolder.ReadProgram("src/Client/PACKAGE.md", ""));
+        Assert.Equal(withoutDirectives, ReadmeProjectFixture.ReadProgram("src/Client/PACKAGE.md", ""));
     }
 
     private static Regex HelloFromNode(int node) => new($"^n{node}/[0-9]+\\.[0-9]+: hello$");

@@ -12,14 +12,14 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
     /// <summary>The daemons' temporary folder, which is deleted with the cluster.</summary>
     public string Folder => _daemons.Folder;
 
-    public string Socket(int node) => _daemons.Socket(node);
+    public string Socket(int node) => _daemons.GetSocketPath(node);
 
     public void Start(int node) => _daemons.Start(node);
 
     public void Kill(int node) => _daemons.Kill(node);
 
     /// <summary>Runs an action while a daemon is suspended by a signal, then resumes the daemon and waits until it has rejoined.</summary>
-    public async Task WhileFrozenAsync(int node, Func<Task> action)
+    public async Task RunWhileNodeFrozenAsync(int node, Func<Task> action)
     {
         _daemons.Daemon(node).Pause();
         try
@@ -31,7 +31,7 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
             _daemons.Daemon(node).Resume();
         }
 
-        await FormAsync();
+        await WaitForQuorateViewAsync();
     }
 
     /// <summary>Waits until some client is queued for the lock.</summary>
@@ -41,7 +41,7 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
         await Eventually.HoldsAsync($"a client waiting for the lock {name}", TimeSpan.FromSeconds(60), async () => (await client.Locks.ListAsync(name)).Locks.Any(static listedLock => listedLock.Waiting.Count > 0));
     }
 
-    public Task FormAsync() => _daemons.WaitForQuorateViewAsync();
+    public Task WaitForQuorateViewAsync() => _daemons.WaitForQuorateViewAsync();
 
     public Task InitializeAsync() => _daemons.StartAllAsync();
 

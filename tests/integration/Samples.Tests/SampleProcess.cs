@@ -38,7 +38,7 @@ internal sealed class SampleProcess : IAsyncDisposable
     /// <summary>Starts a C# sample from the samples folder.</summary>
     public static SampleProcess Start(string sample, string socket, params string[] arguments)
     {
-        string program = Path.Combine(DaemonProgram.RepositoryRoot, "samples", sample, "bin", GetBuildMetadata("Configuration"), "net10.0", $"{sample}.dll");
+        string program = Path.Combine(ExecutablesUnderTest.RepositoryRoot, "samples", sample, "bin", GetBuildMetadata("Configuration"), "net10.0", $"{sample}.dll");
         return Start(sample, new ProcessStartInfo("dotnet", [program, .. arguments]) { Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{socket}" } });
     }
 
@@ -52,7 +52,7 @@ internal sealed class SampleProcess : IAsyncDisposable
     /// <param name="socket">The socket of the daemon to connect to.</param>
     /// <param name="arguments">The script's arguments.</param>
     public static SampleProcess StartPython(string script, string modules, string socket, params string[] arguments) =>
-        Start(script, new ProcessStartInfo(Python, [Path.Combine(DaemonProgram.RepositoryRoot, "samples", script), .. arguments])
+        Start(script, new ProcessStartInfo(Python, [Path.Combine(ExecutablesUnderTest.RepositoryRoot, "samples", script), .. arguments])
         {
             Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{socket}", ["PYTHONPATH"] = modules, ["PYTHONDONTWRITEBYTECODE"] = "1" },
         });
@@ -92,7 +92,7 @@ internal sealed class SampleProcess : IAsyncDisposable
     }
 
     /// <summary>Sends a signal, given by its name without the SIG prefix.</summary>
-    public void Signal(string name) => Command.Run("kill", $"-{name}", $"{_process.Id}");
+    public void Signal(string name) => ExternalCommand.Run("kill", $"-{name}", $"{_process.Id}");
 
     /// <summary>Kills the process with SIGKILL.</summary>
     public void Kill() => _process.Kill();

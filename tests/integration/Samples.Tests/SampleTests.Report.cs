@@ -25,7 +25,7 @@ public sealed partial class SampleTests
         var last = await WaitForActiveProcessAsync([.. programs.Except([killed, orphan])]);
         await last.StopAsync();
         cluster.Start(killedNode);
-        await cluster.FormAsync();
+        await cluster.WaitForQuorateViewAsync();
 
         var starts = programs.SelectMany(ParseWorkSteps).GroupBy(step => step.Number).OrderBy(start => start.Key).ToList();
         Assert.True(starts.Count >= 3, $"{starts.Count} starts");
@@ -43,7 +43,7 @@ public sealed partial class SampleTests
     private string GeneratePythonModules(string api)
     {
         var modules = Directory.CreateDirectory(Path.Combine(cluster.Folder, "python")).FullName;
-        var (code, _, error) = Command.Execute("protoc", WaitLimit, "-I", Path.Combine(DaemonProgram.RepositoryRoot, "proto"), $"--python_out={modules}", $"membership/v1/{api}.proto", "membership/v1/access.proto");
+        var (code, _, error) = ExternalCommand.Execute("protoc", WaitLimit, "-I", Path.Combine(ExecutablesUnderTest.RepositoryRoot, "proto"), $"--python_out={modules}", $"membership/v1/{api}.proto", "membership/v1/access.proto");
         Assert.True(code == 0, error);
         return modules;
     }

@@ -16,7 +16,7 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await sample.WaitForLineAsync("that it is not connected", line => line.StartsWith("not connected", StringComparison.Ordinal));
         int before = sample.Lines.Count;
         cluster.Start(3);
-        await cluster.FormAsync();
+        await cluster.WaitForQuorateViewAsync();
         await sample.WaitForLineAsync("a new view with all nodes", line => line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal) && sample.Lines.Skip(before).Contains(line));
         await sample.StopAsync();
 
@@ -77,7 +77,7 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await cluster.WaitForLockWaiterAsync("leader");
         Assert.DoesNotContain("leading", second.Lines);
 
-        await cluster.WhileFrozenAsync(1, async () =>
+        await cluster.RunWhileNodeFrozenAsync(1, async () =>
         {
             await second.WaitForLineAsync("leading");
             Assert.Equal("not leading: the lock is lost", first.Lines[^1]);   // the old leader stops a fifth of a lease before the new one starts

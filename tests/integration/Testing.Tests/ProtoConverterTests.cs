@@ -25,7 +25,7 @@ public sealed class ProtoConverterTests
     {
         var view = View(isTransitional);
 
-        Assert.Equal(Json(new ProtoViews(new CurrentConfiguration(Configuration)).ToProto(Installed(view))), Json(ProtoConverter.View(view, Revision, new Instant(Time))));
+        Assert.Equal(Json(new ViewProtoMapper(new CurrentConfiguration(Configuration)).ToProto(Installed(view))), Json(ProtoConverter.ToProtoView(view, Revision, new Instant(Time))));
     }
 
     [Theory]
@@ -37,11 +37,11 @@ public sealed class ProtoConverterTests
         QuorumMember[] members = [new(new NodeId(1), 1, true), new(new NodeId(2), 5, true), new(new NodeId(3), 1, false)];
         var state = new QuorumState(
             view, true, 6, 4, 7, $"6 of 7 votes of nodes {members[0].Node} and {members[1].Node}, need 4; node {members[2].Node} is missing", members, 12, IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
-        var views = new ProtoViews(new CurrentConfiguration(Configuration));
-        var shown = view is null ? null : ProtoConverter.View(view, 3, new Instant(5));
+        var views = new ViewProtoMapper(new CurrentConfiguration(Configuration));
+        var shown = view is null ? null : ProtoConverter.ToProtoView(view, 3, new Instant(5));
 
-        var daemon = new ProtoQuorum(new CurrentConfiguration(Configuration), views).ToProto(new QuorumHistoryEntry(state, view is null ? null : new InstalledView(view, 3, 0, 5), Revision, Time));
-        var testCluster = ProtoConverter.Quorum(state, shown, Revision, new Instant(Time));
+        var daemon = new QuorumProtoMapper(new CurrentConfiguration(Configuration), views).ToProto(new QuorumHistoryEntry(state, view is null ? null : new InstalledView(view, 3, 0, 5), Revision, Time));
+        var testCluster = ProtoConverter.ToProtoQuorum(state, shown, Revision, new Instant(Time));
 
         Assert.Equal(Json(daemon), Json(testCluster));
         Assert.Contains("nodes n1 and n2, need 4; node n3 is missing", testCluster.Reason, StringComparison.Ordinal);

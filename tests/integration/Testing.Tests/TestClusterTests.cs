@@ -190,7 +190,7 @@ public sealed class TestClusterTests
         await foreach (var update in member.Group.ReadAllAsync(limit.Token))
         {
             if (member.Replica.Apply(update) is { } snapshot) await (await member.Group.PostAsync(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(snapshot)));
-            if (member.Replica.IsComplete && member.Replica.ToString() == state && member.Group.Members.Count >= members) return;
+            if (member.Replica.HasFullState && member.Replica.ToString() == state && member.Group.Members.Count >= members) return;
         }
     }
 

@@ -68,7 +68,7 @@ public sealed class TestSessionTests
     {
         await using var cluster = await TestCluster.StartAsync(1);
 
-        await SessionRefusals.AssertJoinRejectionsAsync(new GroupService.GroupServiceClient(cluster.CreateCallInvoker(1)));
+        await JoinRejectionAssertions.AssertJoinRejectionsAsync(new GroupService.GroupServiceClient(cluster.CreateCallInvoker(1)));
     }
 
     private static async Task<AsyncDuplexStreamingCall<GroupRequest, GroupResponse>> OpenAsync(TestCluster cluster)

@@ -37,7 +37,7 @@ internal sealed class GroupSendRecord(uint slot, ulong hash, int size, DeliveryL
 }
 
 /// <summary>The state of one group as observed by one incarnation.</summary>
-internal sealed class GroupState(string name)
+internal sealed class ObservedGroupState(string name)
 {
     public string Name { get; } = name;
 
@@ -47,7 +47,7 @@ internal sealed class GroupState(string name)
 
     public ulong Change { get; set; }
 
-    public bool Has(GroupMember member)
+    public bool HasMember(GroupMember member)
     {
         foreach (var one in Members)
         {
@@ -67,14 +67,14 @@ internal sealed class GroupState(string name)
 }
 
 /// <summary>The group events that one incarnation observed between two regular views.</summary>
-internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashSet<ViewMember> known)
+internal sealed class GroupViewPeriod(IncarnationRecord owner, RingRecord ring, HashSet<ViewMember> known)
 {
     public IncarnationRecord Owner { get; } = owner;
 
     public RingRecord Ring { get; } = ring;
 
     /// <summary>The incarnations whose group members the owner already knew when the view began.</summary>
-    public HashSet<ViewMember> Known { get; } = known;
+    public HashSet<ViewMember> KnownIncarnations { get; } = known;
 
     /// <summary>Whether the owner observed a group member on a node that it did not know when the view began. This implies that all join lists had arrived.</summary>
     public bool HasSeenUnknownNode { get; set; }
@@ -102,7 +102,7 @@ internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashS
 
     public bool IsKnown(NodeId node)
     {
-        foreach (var member in Known)
+        foreach (var member in KnownIncarnations)
         {
             if (member.Node == node) return true;
         }
@@ -111,21 +111,21 @@ internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashS
 }
 
 /// <summary>The group history of one incarnation: the requests of its sessions and the events that it observed.</summary>
-internal sealed class GroupRecord
+internal sealed class IncarnationGroupHistory
 {
-    public Dictionary<uint, JoinRequestRecord> Requests { get; } = [];
+    public Dictionary<uint, JoinRequestRecord> JoinRequestsBySlot { get; } = [];
 
     /// <summary>The join requests for each session and group, oldest first.</summary>
     public Dictionary<(GroupMember Member, string Group), List<JoinRequestRecord>> ByMember { get; } = [];
 
-    public Dictionary<ulong, GroupSendRecord> Sent { get; } = [];
+    public Dictionary<ulong, GroupSendRecord> SentMessages { get; } = [];
 
-    public Dictionary<string, GroupState> Groups { get; } = [];
+    public Dictionary<string, ObservedGroupState> Groups { get; } = [];
 
     /// <summary>The counter of the last delivered group message, by index of the sending incarnation.</summary>
     public Dictionary<int, ulong> LastCounterBySender { get; } = [];
 
-    public GroupEpoch? Epoch { get; set; }
+    public GroupViewPeriod? Epoch { get; set; }
 
     public ulong MembersHash { get; set; }
 }

@@ -6,22 +6,22 @@ namespace Membership.Invariants;
 public sealed partial class HistoryChecker
 {
     /// <summary>Checks the invariants that require the complete history. Call once, after the last event.</summary>
-    public void Finish(HistoryEnding ending)
+    public void RunFinalChecks(HistoryEnding ending)
     {
         CheckTransitionalViewsInstalled();
         CheckInstallOrder();
-        CheckAcyclic();
+        CheckTotalOrderIsAcyclic();
         CheckCausality();
         foreach (var ring in _rings.Values) CheckDeliveryObligations(ring, ending.IsQuiesced);
-        FinishGroups(ending.IsQuiesced);
+        RunFinalGroupChecks(ending.IsQuiesced);
         if (ending.StableSince is { } since) CheckNoSpuriousViews(since);
         if (!ending.IsQuiesced) return;
         CheckAllMembersInstalled();
         CheckTermination();
-        if (ending.Cliques is { } cliques) CheckCliques(cliques);
+        if (ending.ConnectedPartitions is { } cliques) CheckFinalViewPerPartition(cliques);
     }
 
-    private IEnumerable<IncarnationRecord> HealthyNodes => _incarnations.Where(node => node.IsObserved && node.Stopped is null);
+    private IEnumerable<IncarnationRecord> HealthyNodes => _incarnations.Where(node => node.IsObserved && node.StopReason is null);
 
     /// <summary>Checks I10: a member of a transitional view that enters the following ring must have installed that transitional view.</summary>
     private void CheckTransitionalViewsInstalled()
@@ -68,7 +68,7 @@ public sealed partial class HistoryChecker
     }
 
     /// <summary>Checks I16: one total order covers the deliveries and views of all nodes. The graph that links consecutive events of each node must be acyclic.</summary>
-    private void CheckAcyclic()
+    private void CheckTotalOrderIsAcyclic()
     {
         var edges = new HashSet<(int From, int To)>();
         var incoming = new int[_graph.Count];
@@ -152,7 +152,7 @@ public sealed partial class HistoryChecker
         {
             var ring = receiver.Epochs[later].Ring;
             if (sender.Epochs.FindIndex(own => own.Ring == ring) <= first) continue;
-            foreach (var message in ring.Order)
+            foreach (var message in ring.OrderedMessages)
             {
                 if (message.Sender == sender && message.DeliveredBy.Contains(receiver.Index)) return true;
             }
@@ -160,13 +160,13 @@ public sealed partial class HistoryChecker
         return false;
     }
 
-    private void CheckCausalPredecessors(Epoch seen, Epoch epoch)
+    private void CheckCausalPredecessors(RingMembershipPeriod seen, RingMembershipPeriod epoch)
     {
         if (seen.Count == epoch.Count && seen.DeliveryHash == epoch.DeliveryHash) return;
-        foreach (var message in seen.Ring.Order)
+        foreach (var message in seen.Ring.OrderedMessages)
         {
             if (!message.DeliveredBy.Contains(seen.Owner.Index) || message.DeliveredBy.Contains(epoch.Owner.Index)) continue;
-            if (epoch.Transitional?.MemberSet.Contains(message.Sender.Index) != true) continue;
+            if (epoch.TransitionalView?.MemberSet.Contains(message.Sender.Index) != true) continue;
             ReportViolation("I21", $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view", DescribeDeliveries(message));
             return;
         }
@@ -178,28 +178,28 @@ public sealed partial class HistoryChecker
         foreach (var epoch in ring.Epochs)
         {
             var owner = epoch.Owner;
-            if (epoch.IsPartial || !owner.IsObserved || (!epoch.IsClosed && (!isQuiesced || owner.Stopped is not null))) continue;
-            var start = epoch.FirstSkipped >= 0 ? epoch.FirstSkipped : Math.Max(epoch.Position, 0);
-            for (var position = start; position < ring.Order.Count; position++)
+            if (epoch.IsPartial || !owner.IsObserved || (!epoch.IsClosed && (!isQuiesced || owner.StopReason is not null))) continue;
+            var start = epoch.FirstSkippedPosition >= 0 ? epoch.FirstSkippedPosition : Math.Max(epoch.Position, 0);
+            for (var position = start; position < ring.OrderedMessages.Count; position++)
             {
-                var message = ring.Order[position];
-                if (message.DeliveredBy.Contains(owner.Index) || !ReportIfObliged(epoch, message)) continue;
+                var message = ring.OrderedMessages[position];
+                if (message.DeliveredBy.Contains(owner.Index) || !ReportIfDeliveryWasRequired(epoch, message)) continue;
                 break;
             }
         }
     }
 
-    private bool ReportIfObliged(Epoch epoch, MessageRecord message)
+    private bool ReportIfDeliveryWasRequired(RingMembershipPeriod epoch, MessageRecord message)
     {
         var owner = epoch.Owner;
-        if (message.Level == DeliveryLevel.Safe && message.InRegular)
+        if (message.Level == DeliveryLevel.Safe && message.DeliveredInRegularView)
         {
-            ReportViolation("I25", $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.Regular}, in which the message was delivered", DescribeDeliveries(message));
+            ReportViolation("I25", $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.RegularView}, in which the message was delivered", DescribeDeliveries(message));
             return true;
         }
-        if (message.InTransitional?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.Transitional) is not { } elsewhere) return false;
+        if (message.TransitionalDeliveryViews?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.TransitionalView) is not { } elsewhere) return false;
         var invariant = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
-        ReportViolation(invariant, $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.Transitional?.ToString() ?? "its ring"}", DescribeDeliveries(message));
+        ReportViolation(invariant, $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.TransitionalView?.ToString() ?? "its ring"}", DescribeDeliveries(message));
         return true;
     }
 
@@ -221,10 +221,10 @@ public sealed partial class HistoryChecker
     {
         foreach (var node in HealthyNodes)
         {
-            if (node.Epoch is not { Ring.Regular: { } view }) continue;
+            if (node.Epoch is not { Ring.RegularView: { } view }) continue;
             foreach (var member in view.Members.Select(GetOrAddIncarnation))
             {
-                if (member.IsObserved && member.Stopped is null && !view.InstalledBy.Contains(member.Index))
+                if (member.IsObserved && member.StopReason is null && !view.InstalledBy.Contains(member.Index))
                     ReportViolation("I13", $"{node} remains in {view}, which its healthy member {member} never installed");
             }
         }
@@ -235,7 +235,7 @@ public sealed partial class HistoryChecker
     {
         foreach (var sender in HealthyNodes)
         {
-            foreach (var message in sender.Messages.Values)
+            foreach (var message in sender.SentMessages.Values)
             {
                 if (message is not { IsSent: true, IsFailed: false }) continue;
                 if (!message.DeliveredBy.Contains(sender.Index))
@@ -253,7 +253,7 @@ public sealed partial class HistoryChecker
     }
 
     /// <summary>Checks I14: each fully connected set of nodes ends in one regular view that has exactly those members.</summary>
-    private void CheckCliques(IReadOnlyList<IReadOnlyList<int>> cliques)
+    private void CheckFinalViewPerPartition(IReadOnlyList<IReadOnlyList<int>> cliques)
     {
         foreach (var clique in cliques)
         {

@@ -19,12 +19,12 @@ public sealed partial class HistoryChecker
         if (groups.Epoch is { } epoch && before is not null)
         {
             CloseGroupEpoch(node, epoch, before);
-            known.UnionWith(epoch.HasAllJoinLists ? epoch.Ring.Regular!.Members : epoch.Known);
+            known.UnionWith(epoch.HasAllJoinLists ? epoch.Ring.RegularView!.Members : epoch.KnownIncarnations);
             known.IntersectWith(before.Members);
             known.Add(node.Name);
         }
 
-        var next = new GroupEpoch(node, GetOrAddRing(view.Id.Ring), known);
+        var next = new GroupViewPeriod(node, GetOrAddRing(view.Id.Ring), known);
         foreach (var group in groups.Groups.Values)
         {
             if (group.Members.Any(member => !next.IsKnown(member.Node))) next.GroupsAwaitingNodeDown.Add(group.Name);
@@ -35,10 +35,10 @@ public sealed partial class HistoryChecker
     }
 
     /// <summary>Checks I33: nodes that pass through the same transitional view have observed the same group changes and messages, and have the same group members.</summary>
-    private void CloseGroupEpoch(IncarnationRecord node, GroupEpoch epoch, ViewRecord transitional)
+    private void CloseGroupEpoch(IncarnationRecord node, GroupViewPeriod epoch, ViewRecord transitional)
     {
         CheckDepartedMembersRemoved(node, epoch, "the next view");
-        if (epoch.HasSeenUnknownNode && !epoch.HasAllJoinLists) ReportViolation("I36", $"{node} observed group members of nodes in {epoch.Ring.Regular} without having their join lists");
+        if (epoch.HasSeenUnknownNode && !epoch.HasAllJoinLists) ReportViolation("I36", $"{node} observed group members of nodes in {epoch.Ring.RegularView} without having their join lists");
         epoch.MembersHash = node.Groups.MembersHash;
         if (!_groupEpochsByTransitionalView.TryGetValue(transitional.Id, out var others)) _groupEpochsByTransitionalView.Add(transitional.Id, others = []);
         foreach (var other in others)
@@ -61,27 +61,27 @@ public sealed partial class HistoryChecker
         others.Add(epoch);
     }
 
-    private void FinishGroups(bool isQuiesced)
+    private void RunFinalGroupChecks(bool isQuiesced)
     {
         foreach (var ring in _groupEpochs.GroupBy(epoch => epoch.Ring.Id))
         {
             var epochs = ring.ToList();
             for (var first = 0; first < epochs.Count; first++)
             {
-                for (var second = first + 1; second < epochs.Count; second++) ComparePrefix(epochs[first], epochs[second]);
+                for (var second = first + 1; second < epochs.Count; second++) CheckGroupEventsArePrefix(epochs[first], epochs[second]);
             }
         }
 
         if (!isQuiesced) return;
         foreach (var node in HealthyNodes)
         {
-            CheckOutcomes(node);
+            CheckEverySendHasOutcome(node);
             CheckFinalGroupMembers(node);
         }
     }
 
     /// <summary>Checks I33 within one regular view: whatever failures occur, the group events of one member are a prefix of those of the other.</summary>
-    private void ComparePrefix(GroupEpoch first, GroupEpoch second)
+    private void CheckGroupEventsArePrefix(GroupViewPeriod first, GroupViewPeriod second)
     {
         if (!KnowEachOther(first, second) && !(first.HasSeenUnknownNode && second.HasSeenUnknownNode)) return;
         var (left, right) = (EventsSharedWith(first, second), EventsSharedWith(second, first));
@@ -89,21 +89,21 @@ public sealed partial class HistoryChecker
         for (var i = 0; i < common; i++)
         {
             if (left[i] == right[i]) continue;
-            ReportViolation("I33", $"{first.Owner} and {second.Owner} differ at group event {i + 1} in {first.Ring.Regular}");
+            ReportViolation("I33", $"{first.Owner} and {second.Owner} differ at group event {i + 1} in {first.Ring.RegularView}");
             return;
         }
     }
 
-    private static int CountEventsInRegularView(GroupEpoch epoch, GroupEpoch other, int all) =>
+    private static int CountEventsInRegularView(GroupViewPeriod epoch, GroupViewPeriod other, int all) =>
         epoch.SharedCountsAtTransitional is { } counts ? counts.GetValueOrDefault(other.Owner.Name.Node) : all;
 
     /// <summary>Checks I39: a sender that keeps running is notified of the outcome of each of its messages.</summary>
-    private void CheckOutcomes(IncarnationRecord node)
+    private void CheckEverySendHasOutcome(IncarnationRecord node)
     {
-        foreach (var (counter, sent) in node.Groups.Sent)
+        foreach (var (counter, sent) in node.Groups.SentMessages)
         {
             if (sent.Outcome is not null) continue;
-            ReportViolation("I39", $"{node} was never notified of the outcome of its message {counter} to group {node.Groups.Requests[sent.Slot].Group}");
+            ReportViolation("I39", $"{node} was never notified of the outcome of its message {counter} to group {node.Groups.JoinRequestsBySlot[sent.Slot].Group}");
             return;
         }
     }
@@ -115,7 +115,7 @@ public sealed partial class HistoryChecker
         CheckDepartedMembersRemoved(node, epoch, "the end of the history");
         var owners = view.Members.Select(GetOrAddIncarnation).ToList();
         if (owners.Exists(owner => !owner.IsObserved)) return;
-        var wanted = owners.SelectMany(owner => owner.Groups.Requests.Values.Where(request => request.IsActive).Select(request => (request.Group, request.Member))).ToHashSet();
+        var wanted = owners.SelectMany(owner => owner.Groups.JoinRequestsBySlot.Values.Where(request => request.IsActive).Select(request => (request.Group, request.Member))).ToHashSet();
         var seen = node.Groups.Groups.Values.SelectMany(group => group.Members.Select(member => (group.Name, member))).ToHashSet();
         if (wanted.SetEquals(seen)) return;
         var (missing, surplus) = (wanted.Except(seen).Order().ToList(), seen.Except(wanted).Order().ToList());
@@ -124,8 +124,8 @@ public sealed partial class HistoryChecker
             [.. missing.Concat(surplus).Take(5).Select(one => $"{one.Item1}: {FormatGroupMembers([one.Item2])}")]);
     }
 
-    private static bool KnowEachOther(GroupEpoch first, GroupEpoch second) =>
-        first.Known.Contains(second.Owner.Name) && second.Known.Contains(first.Owner.Name);
+    private static bool KnowEachOther(GroupViewPeriod first, GroupViewPeriod second) =>
+        first.KnownIncarnations.Contains(second.Owner.Name) && second.KnownIncarnations.Contains(first.Owner.Name);
 
-    private static List<ulong> EventsSharedWith(GroupEpoch epoch, GroupEpoch other) => epoch.SharedEvents.GetValueOrDefault(other.Owner.Name.Node) ?? [];
+    private static List<ulong> EventsSharedWith(GroupViewPeriod epoch, GroupViewPeriod other) => epoch.SharedEvents.GetValueOrDefault(other.Owner.Name.Node) ?? [];
 }

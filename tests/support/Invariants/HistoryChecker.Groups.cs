@@ -11,14 +11,14 @@ namespace Membership.Invariants;
 /// </remarks>
 public sealed partial class HistoryChecker
 {
-    private readonly Dictionary<ViewId, List<GroupEpoch>> _groupEpochsByTransitionalView = [];
-    private readonly List<GroupEpoch> _groupEpochs = [];
+    private readonly Dictionary<ViewId, List<GroupViewPeriod>> _groupEpochsByTransitionalView = [];
+    private readonly List<GroupViewPeriod> _groupEpochs = [];
 
     /// <summary>The number of group message deliveries, summed over all incarnations.</summary>
-    public long GroupDeliveries { get; private set; }
+    public long GroupDeliveryCount { get; private set; }
 
     /// <summary>The number of group membership changes, summed over all incarnations.</summary>
-    public long GroupChanges { get; private set; }
+    public long GroupChangeCount { get; private set; }
 
     /// <summary>Records whether a node had the join lists of all members, or needed none, when its regular view ended. Call before recording the transitional view.</summary>
     public void RecordJoinListStatus(int incarnation, bool all)
@@ -26,8 +26,8 @@ public sealed partial class HistoryChecker
         if (_incarnations[incarnation].Groups.Epoch is { } epoch) epoch.HasAllJoinLists = all;
     }
 
-    /// <summary>Records a session's join request. Call before passing the request to the node, which may deliver the join before it returns. Then call <see cref="GroupJoined"/>.</summary>
-    public void GroupJoining(int incarnation, uint session, uint pid, string group)
+    /// <summary>Records a session's join request. Call before passing the request to the node, which may deliver the join before it returns. Then call <see cref="RecordGroupJoinResult"/>.</summary>
+    public void RecordGroupJoinRequest(int incarnation, uint session, uint pid, string group)
     {
         var node = _incarnations[incarnation];
         var key = (new GroupMember(node.Name.Node, pid, session), group);
@@ -35,8 +35,8 @@ public sealed partial class HistoryChecker
         requests.Add(new JoinRequestRecord(key.Item1, group));
     }
 
-    /// <summary>Records the result of the request passed to <see cref="GroupJoining"/>: the assigned slot, or null if the join was rejected.</summary>
-    public void GroupJoined(int incarnation, uint session, uint pid, string group, uint? slot)
+    /// <summary>Records the result of the request passed to <see cref="RecordGroupJoinRequest"/>: the assigned slot, or null if the join was rejected.</summary>
+    public void RecordGroupJoinResult(int incarnation, uint session, uint pid, string group, uint? slot)
     {
         var node = _incarnations[incarnation];
         var requests = node.Groups.ByMember[(new GroupMember(node.Name.Node, pid, session), group)];
@@ -47,67 +47,67 @@ public sealed partial class HistoryChecker
         }
 
         requests[^1].Slot = given;
-        if (!node.Groups.Requests.TryAdd(given, requests[^1])) ReportViolation("I33", $"{node} assigned slot {given} twice");
+        if (!node.Groups.JoinRequestsBySlot.TryAdd(given, requests[^1])) ReportViolation("I33", $"{node} assigned slot {given} twice");
     }
 
     /// <summary>Records a request to leave a group. Call before passing the request to the node.</summary>
-    public void GroupLeft(int incarnation, uint slot) => _incarnations[incarnation].Groups.Requests[slot].IsLeaveRequested = true;
+    public void RecordGroupLeaveRequest(int incarnation, uint slot) => _incarnations[incarnation].Groups.JoinRequestsBySlot[slot].IsLeaveRequested = true;
 
     /// <summary>Records the end of a client session. Call before notifying the node.</summary>
-    public void SessionEnded(int incarnation, uint session)
+    public void RecordSessionEnd(int incarnation, uint session)
     {
-        foreach (var request in _incarnations[incarnation].Groups.Requests.Values)
+        foreach (var request in _incarnations[incarnation].Groups.JoinRequestsBySlot.Values)
         {
             if (request.Member.Session == session) request.IsSessionEnded = true;
         }
     }
 
     /// <summary>Records that a node accepted a group message for sending.</summary>
-    public void GroupSent(int incarnation, ulong counter, uint slot, ulong hash, int size, DeliveryLevel level)
+    public void RecordGroupSend(int incarnation, ulong counter, uint slot, ulong hash, int size, DeliveryLevel level)
     {
         var node = _incarnations[incarnation];
-        if (!node.Groups.Sent.TryAdd(counter, new GroupSendRecord(slot, hash, size, level)))
+        if (!node.Groups.SentMessages.TryAdd(counter, new GroupSendRecord(slot, hash, size, level)))
             ReportViolation("I39", $"{node} accepted two group messages with the same counter {counter}");
     }
 
     /// <summary>Records that the sender was notified that its group message will not be delivered to any member.</summary>
-    public void GroupDropped(int incarnation, ulong counter)
+    public void RecordGroupMessageDropped(int incarnation, ulong counter)
     {
         var node = _incarnations[incarnation];
         RecordOutcome(node, counter, "dropped");
-        if (node.Groups.Sent.TryGetValue(counter, out var sent) && node.Groups.Requests[sent.Slot].IsActive)
+        if (node.Groups.SentMessages.TryGetValue(counter, out var sent) && node.Groups.JoinRequestsBySlot[sent.Slot].IsActive)
             ReportViolation("I39", $"{node} dropped group message {counter}, although its sender is still a member");
     }
 
     /// <summary>Records and checks a group membership change that a node reported.</summary>
-    public void GroupChanged(int incarnation, long at, GroupChange change)
+    public void RecordGroupChange(int incarnation, long at, GroupChange change)
     {
         var node = _incarnations[incarnation];
-        GroupChanges++;
+        GroupChangeCount++;
         if (!IsInCurrentView(node, change.View, $"{change.Reason} of group {change.Group}")) return;
         var epoch = node.Groups.Epoch!; // not null: checked by IsInCurrentView
-        if (!node.Groups.Groups.TryGetValue(change.Group, out var group)) node.Groups.Groups.Add(change.Group, group = new GroupState(change.Group));
+        if (!node.Groups.Groups.TryGetValue(change.Group, out var group)) node.Groups.Groups.Add(change.Group, group = new ObservedGroupState(change.Group));
         CheckMemberLists(node, group, change);
-        if (change.Reason == GroupReason.NodeDown) CheckNodeDown(node, epoch, group, change);
+        if (change.Reason == GroupChangeReason.NodeDown) CheckNodeDown(node, epoch, group, change);
         else CheckDepartedMembersRemoved(node, epoch, $"{change.Reason} of group {change.Group}");
-        if (change.Reason == GroupReason.NodeUp) CheckNodeUp(node, epoch, change);
+        if (change.Reason == GroupChangeReason.NodeUp) CheckNodeUp(node, epoch, change);
         ApplyGroupChange(node, group, change);
         foreach (var member in change.Joined) CheckChangeWasRequested(node, epoch, member, change);
-        if (change.Reason is GroupReason.NodeDown or GroupReason.NodeUp) return;
+        if (change.Reason is GroupChangeReason.NodeDown or GroupChangeReason.NodeUp) return;
         epoch.HasOrderedEvent = true;
         foreach (var member in change.Left) CheckChangeWasRequested(node, epoch, member, change);
         if (change.Joined.Count + change.Left.Count != 1)
             ReportViolation("I35", $"{node} reported {change.Joined.Count + change.Left.Count} members in one {change.Reason} of group {change.Group}");
         if (change.Joined.Any(member => !epoch.IsKnown(member.Node))) epoch.HasSeenUnknownNode = true;
-        var eventHash = Mix(group.Hash ^ ((ulong)change.Reason + 1)) ^ Mix((ulong)StableHash(change.Group));
-        foreach (var member in epoch.Ring.Regular!.Members) AddSharedEvent(epoch, member.Node, eventHash);
+        var eventHash = MixHash(group.Hash ^ ((ulong)change.Reason + 1)) ^ MixHash((ulong)StableHash(change.Group));
+        foreach (var member in epoch.Ring.RegularView!.Members) AddSharedEvent(epoch, member.Node, eventHash);
     }
 
     /// <summary>Records and checks the delivery of a group message to a node's sessions.</summary>
-    public void GroupMessage(int incarnation, long at, in GroupDelivery message, ulong hash, int size)
+    public void RecordGroupDelivery(int incarnation, long at, in GroupDelivery message, ulong hash, int size)
     {
         var node = _incarnations[incarnation];
-        GroupDeliveries++;
+        GroupDeliveryCount++;
         var description = $"message {message.Order.Counter} from {FormatGroupMembers([message.Sender])} in group {message.Group}";
         if (!IsInCurrentView(node, message.View, description)) return;
         var epoch = node.Groups.Epoch!; // not null: checked by IsInCurrentView
@@ -115,7 +115,7 @@ public sealed partial class HistoryChecker
         CheckDepartedMembersRemoved(node, epoch, description);
         epoch.HasOrderedEvent = true;
         if (!epoch.IsKnown(message.Order.Sender)) epoch.HasSeenUnknownNode = true;
-        if (!node.Groups.Groups.TryGetValue(message.Group, out var group) || !group.Has(message.Sender) || message.Sender.Node != message.Order.Sender)
+        if (!node.Groups.Groups.TryGetValue(message.Group, out var group) || !group.HasMember(message.Sender) || message.Sender.Node != message.Order.Sender)
         {
             ReportViolation("I36", $"{node} delivered {description}, but the sender is not among the group's members ({FormatGroupMembers(group?.Members ?? [])})");
             return;
@@ -123,8 +123,8 @@ public sealed partial class HistoryChecker
 
         if (!group.HasNode(node.Name.Node)) ReportViolation("I34", $"{node} delivered {description} while it had no member in the group (before its join or after its leave)");
         CheckMatchesSentMessage(node, message, hash, size, description);
-        var eventHash = Mix(group.Hash ^ message.Order.Counter) ^ Mix(((ulong)message.Sender.Node.Value << 32) | message.Sender.Session) ^ hash;
-        foreach (var member in epoch.Ring.Regular!.Members)
+        var eventHash = MixHash(group.Hash ^ message.Order.Counter) ^ MixHash(((ulong)message.Sender.Node.Value << 32) | message.Sender.Session) ^ hash;
+        foreach (var member in epoch.Ring.RegularView!.Members)
         {
             if (group.HasNode(member.Node)) AddSharedEvent(epoch, member.Node, eventHash);
         }
@@ -143,12 +143,12 @@ public sealed partial class HistoryChecker
         return false;
     }
 
-    private void CheckMemberLists(IncarnationRecord node, GroupState group, GroupChange change)
+    private void CheckMemberLists(IncarnationRecord node, ObservedGroupState group, GroupChange change)
     {
         var expected = group.Members.Except(change.Left).Union(change.Joined).Order().ToList();
         var isConsistent = change.Left.All(group.Members.Contains) && !change.Joined.Any(group.Members.Contains) &&
             (change.Joined.Count == 0) != (change.Left.Count == 0) &&
-            (change.Joined.Count == 0) == (change.Reason is GroupReason.Leave or GroupReason.ProcessDown or GroupReason.NodeDown);
+            (change.Joined.Count == 0) == (change.Reason is GroupChangeReason.Leave or GroupChangeReason.ProcessDown or GroupChangeReason.NodeDown);
         if (!isConsistent || !expected.SequenceEqual(change.Members) || !change.Joined.Order().SequenceEqual(change.Joined) || !change.Left.Order().SequenceEqual(change.Left))
         {
             ReportViolation("I35", $"{node} changed group {change.Group} from ({FormatGroupMembers(group.Members)}) to ({FormatGroupMembers(change.Members)}) with an inconsistent {change.Reason} event: joined ({FormatGroupMembers(change.Joined)}) " +
@@ -158,7 +158,7 @@ public sealed partial class HistoryChecker
         if (change.Change != group.Change + 1) ReportViolation("I35", $"{node} reported change number {change.Change} of group {change.Group} directly after number {group.Change}");
     }
 
-    private void CheckNodeDown(IncarnationRecord node, GroupEpoch epoch, GroupState group, GroupChange change)
+    private void CheckNodeDown(IncarnationRecord node, GroupViewPeriod epoch, ObservedGroupState group, GroupChange change)
     {
         if (epoch.HasOrderedEvent || epoch.GroupsWithNodeUp.Count > 0) ReportViolation("I37", $"{node} reported NodeDown for group {change.Group} after other group events of the same view");
         if (!epoch.GroupsAwaitingNodeDown.Remove(change.Group)) ReportViolation("I37", $"{node} reported NodeDown for group {change.Group}, which had no members on departed nodes");
@@ -166,14 +166,14 @@ public sealed partial class HistoryChecker
         if (!lost.SequenceEqual(change.Left)) ReportViolation("I37", $"{node} lost members ({FormatGroupMembers(lost)}) of group {change.Group} but reported ({FormatGroupMembers(change.Left)})");
     }
 
-    private void CheckDepartedMembersRemoved(IncarnationRecord node, GroupEpoch epoch, string description)
+    private void CheckDepartedMembersRemoved(IncarnationRecord node, GroupViewPeriod epoch, string description)
     {
         if (epoch.GroupsAwaitingNodeDown.Count == 0) return;
         ReportViolation("I37", $"{node} reported {description} before removing the members on departed nodes from group {epoch.GroupsAwaitingNodeDown.Order(StringComparer.Ordinal).First()}");
         epoch.GroupsAwaitingNodeDown.Clear();
     }
 
-    private void CheckNodeUp(IncarnationRecord node, GroupEpoch epoch, GroupChange change)
+    private void CheckNodeUp(IncarnationRecord node, GroupViewPeriod epoch, GroupChange change)
     {
         if (epoch.HasOrderedEvent) ReportViolation("I37", $"{node} reported NodeUp for group {change.Group} after an ordered group event of the same view");
         if (!epoch.GroupsWithNodeUp.Add(change.Group)) ReportViolation("I35", $"{node} reported NodeUp for group {change.Group} twice in one view");
@@ -185,9 +185,9 @@ public sealed partial class HistoryChecker
     }
 
     /// <summary>Checks that a member joins or leaves a group only on its own request, or because its session ended.</summary>
-    private void CheckChangeWasRequested(IncarnationRecord node, GroupEpoch epoch, GroupMember member, GroupChange change)
+    private void CheckChangeWasRequested(IncarnationRecord node, GroupViewPeriod epoch, GroupMember member, GroupChange change)
     {
-        var name = epoch.Ring.Regular!.Members.FirstOrDefault(one => one.Node == member.Node);
+        var name = epoch.Ring.RegularView!.Members.FirstOrDefault(one => one.Node == member.Node);
         if (name == default)
         {
             ReportViolation("I36", $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, but that member's node is not in the view");
@@ -203,9 +203,9 @@ public sealed partial class HistoryChecker
         }
 
         // The session may have rejoined in the meantime, so the leave may belong to an earlier request than the latest one.
-        if (change.Reason == GroupReason.Leave && !requests.Exists(one => one.IsLeaveRequested))
+        if (change.Reason == GroupChangeReason.Leave && !requests.Exists(one => one.IsLeaveRequested))
             ReportViolation("I35", $"{node} reported that {FormatGroupMembers([member])} left group {change.Group}, but that member never requested to leave");
-        if (change.Reason == GroupReason.ProcessDown && !requests[^1].IsSessionEnded)
+        if (change.Reason == GroupChangeReason.ProcessDown && !requests[^1].IsSessionEnded)
             ReportViolation("I35", $"{node} reported ProcessDown for {FormatGroupMembers([member])} in group {change.Group}, but that member's session has not ended");
     }
 
@@ -216,13 +216,13 @@ public sealed partial class HistoryChecker
             ReportViolation("I40", $"{node} delivered {description} after message {last} from the same node");
         node.Groups.LastCounterBySender[sender.Index] = message.Order.Counter;
         if (!sender.IsObserved) return;
-        if (!sender.Groups.Sent.TryGetValue(message.Order.Counter, out var sent))
+        if (!sender.Groups.SentMessages.TryGetValue(message.Order.Counter, out var sent))
         {
             ReportViolation("I36", $"{node} delivered {description}, which the sender's node never accepted");
             return;
         }
 
-        var request = sender.Groups.Requests[sent.Slot];
+        var request = sender.Groups.JoinRequestsBySlot[sent.Slot];
         if (sent.Slot != message.Slot || request.Group != message.Group || request.Member != message.Sender)
             ReportViolation("I36", $"{node} delivered {description} with slot {message.Slot}, but it was sent with slot {sent.Slot} by {FormatGroupMembers([request.Member])} to group {request.Group}");
         if (sent.Hash != hash || sent.Size != size || sent.Level != message.Order.Level)
@@ -233,7 +233,7 @@ public sealed partial class HistoryChecker
     /// <summary>Records the outcome of a group message, and checks that the sender receives only one outcome per message.</summary>
     private void RecordOutcome(IncarnationRecord node, ulong counter, string outcome)
     {
-        if (!node.Groups.Sent.TryGetValue(counter, out var sent))
+        if (!node.Groups.SentMessages.TryGetValue(counter, out var sent))
         {
             ReportViolation("I39", $"{node} was notified that group message {counter} was {outcome}, but it never sent that message");
             return;
@@ -243,18 +243,18 @@ public sealed partial class HistoryChecker
         sent.Outcome = outcome;
     }
 
-    private static void ApplyGroupChange(IncarnationRecord node, GroupState group, GroupChange change)
+    private static void ApplyGroupChange(IncarnationRecord node, ObservedGroupState group, GroupChange change)
     {
         node.Groups.MembersHash -= group.Hash;
         group.Members = change.Members;
         group.Change = change.Change;
         group.Hash = (ulong)StableHash(change.Group);
-        foreach (var member in change.Members) group.Hash = Mix(group.Hash ^ ((ulong)member.Node.Value << 48) ^ ((ulong)member.Pid << 24) ^ member.Session);
+        foreach (var member in change.Members) group.Hash = MixHash(group.Hash ^ ((ulong)member.Node.Value << 48) ^ ((ulong)member.Pid << 24) ^ member.Session);
         if (change.Members.Count == 0) node.Groups.Groups.Remove(group.Name);
         else node.Groups.MembersHash += group.Hash;
     }
 
-    private static void AddSharedEvent(GroupEpoch epoch, NodeId with, ulong eventHash)
+    private static void AddSharedEvent(GroupViewPeriod epoch, NodeId with, ulong eventHash)
     {
         if (!epoch.SharedEvents.TryGetValue(with, out var eventHashes)) epoch.SharedEvents.Add(with, eventHashes = []);
         eventHashes.Add(eventHash);
@@ -264,7 +264,7 @@ public sealed partial class HistoryChecker
     private static long StableHash(string text)
     {
         var code = 17UL;
-        foreach (var unit in text) code = Mix(code ^ unit);
+        foreach (var unit in text) code = MixHash(code ^ unit);
         return (long)code;
     }
 

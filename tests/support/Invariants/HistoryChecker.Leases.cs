@@ -11,7 +11,7 @@ public sealed partial class HistoryChecker
     public bool ChecksExclusiveIntervals { get; set; } = true;
 
     /// <summary>The number of non-empty exclusive intervals that were reported, counted once per node and view.</summary>
-    public long ExclusiveIntervals { get; private set; }
+    public long ExclusiveIntervalCount { get; private set; }
 
     /// <summary>The exclusive interval that a node reported for one of its primary views, or would have reported if queried.</summary>
     private sealed record ExclusiveInterval(IncarnationRecord Node, View View, long From)
@@ -38,7 +38,7 @@ public sealed partial class HistoryChecker
         if (!interval.IsExclusive && interval.Until > interval.From)
         {
             interval.IsExclusive = true;
-            ExclusiveIntervals++;
+            ExclusiveIntervalCount++;
         }
 
         foreach (var other in _exclusiveIntervals)

@@ -6,12 +6,12 @@ namespace Membership.Invariants;
 public sealed partial class HistoryChecker
 {
     /// <summary>Records and checks the delivery of a message to the application.</summary>
-    public void Delivered(int incarnation, long at, in Delivery delivery, ulong hash, int size)
+    public void RecordDelivery(int incarnation, long at, in Delivery delivery, ulong hash, int size)
     {
         var node = _incarnations[incarnation];
         var sender = GetOrAddIncarnation(new ViewMember(delivery.Sender, delivery.SenderIncarnation));
         var message = GetOrAddMessage(sender, delivery.Counter);
-        Deliveries++;
+        DeliveryCount++;
         node.Events.Add(new HistoryEvent(HistoryEventKind.Deliver, at, message.GraphIndex));
 
         if (!CheckIntegrity(node, message, delivery, hash, size) || !CheckDeliveryView(node, message, delivery)) return;
@@ -26,7 +26,7 @@ public sealed partial class HistoryChecker
 
     private bool CheckIntegrity(IncarnationRecord node, MessageRecord message, in Delivery delivery, ulong hash, int size)
     {
-        if (!message.IsSent && (message.Sender.RecordsSends || options.AllObserved))
+        if (!message.IsSent && (message.Sender.RecordsSends || options.AllIncarnationsObserved))
             return ReportDeliveryViolation("I1", $"{node} delivered {message}, which was never sent", message);
         if (message.DeliveredBy.Contains(node.Index))
             return ReportDeliveryViolation("I2", $"{node} delivered {message} twice", message);
@@ -51,7 +51,7 @@ public sealed partial class HistoryChecker
         if (message.IsFailed) return ReportDeliveryViolation("I24", $"{node} delivered {message}, which its sender had withdrawn", message);
         if (message.Ring is { } ring && ring != epoch.Ring)
             return ReportDeliveryViolation("I4", $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}", message);
-        if (!epoch.Ring.Regular!.MemberSet.Contains(message.Sender.Index))
+        if (!epoch.Ring.RegularView!.MemberSet.Contains(message.Sender.Index))
             return ReportDeliveryViolation("I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
         if (message.Ring is null && message.Sender.IsObserved && !WasSenderInRing(message, epoch.Ring))
             return ReportDeliveryViolation("I4", $"{node} delivered {message} in ring {delivery.Ring}, but the sender was not in that ring at or after the time of sending", message);
@@ -61,7 +61,7 @@ public sealed partial class HistoryChecker
     private static bool WasSenderInRing(MessageRecord message, RingRecord ring)
     {
         if (message.Sender.EpochOf(ring) is not { } epoch) return message.Sender.JoinsLate;
-        return message.Sender.Epochs.IndexOf(epoch) + 1 >= message.ViewsAtSend;
+        return message.Sender.Epochs.IndexOf(epoch) + 1 >= message.SenderViewCountAtSend;
     }
 
     /// <summary>Inserts a message into its ring's total order on first delivery. On later deliveries, checks that its log position is the same.</summary>
@@ -73,14 +73,14 @@ public sealed partial class HistoryChecker
             return message.CompareOrder(delivery.Seq.Value, delivery.Index) == 0 ||
                 ReportDeliveryViolation("I17", $"{node} delivered {message} at a different position, seq {delivery.Seq}.{delivery.Index}", message);
         }
-        var position = ring.Order.Count;
-        if (position > 0 && ring.Order[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0) position = ring.Find(delivery.Seq.Value, delivery.Index);
-        if (position < ring.Order.Count && ring.Order[position].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
-            return ReportDeliveryViolation("I17", $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.Order[position]}", message);
+        var position = ring.OrderedMessages.Count;
+        if (position > 0 && ring.OrderedMessages[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0) position = ring.FindPositionAtOrAfter(delivery.Seq.Value, delivery.Index);
+        if (position < ring.OrderedMessages.Count && ring.OrderedMessages[position].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
+            return ReportDeliveryViolation("I17", $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.OrderedMessages[position]}", message);
 
         (message.Ring, message.Seq, message.Index) = (ring, delivery.Seq.Value, delivery.Index);
-        ring.Order.Insert(position, message);
-        if (position < ring.Order.Count - 1) HandleLateInsertion(ring, message, position, node);
+        ring.OrderedMessages.Insert(position, message);
+        if (position < ring.OrderedMessages.Count - 1) HandleLateInsertion(ring, message, position, node);
         if (message.PredecessorRing == ring && message.CompareOrder(message.PredecessorSeq, message.PredecessorIndex) <= 0)
         {
             ReportViolation("I21", $"{message} was sent after its sender had delivered seq {message.PredecessorSeq}.{message.PredecessorIndex}, but is ordered before that message", DescribeDeliveries(message));
@@ -97,35 +97,35 @@ public sealed partial class HistoryChecker
     {
         foreach (var epoch in ring.Epochs)
         {
-            if (epoch.Position <= position || (epoch.IsPartial && epoch.RegularEnd == 0)) continue;
+            if (epoch.Position <= position || (epoch.IsPartial && epoch.RegularViewEndPosition == 0)) continue;
             epoch.Position++;
-            if (epoch.FirstSkipped > position) epoch.FirstSkipped++;
-            var passedInRegular = position < epoch.RegularEnd;
-            if (passedInRegular) epoch.RegularEnd++;
+            if (epoch.FirstSkippedPosition > position) epoch.FirstSkippedPosition++;
+            var passedInRegular = position < epoch.RegularViewEndPosition;
+            if (passedInRegular) epoch.RegularViewEndPosition++;
             if (epoch.Owner == node) continue;
             RecordSkippedMessage(epoch, message, position, passedInRegular);
             if (passedInRegular) continue;
             for (var later = position + 1; later < epoch.Position; later++)
             {
-                if (ring.Order[later].DeliveredBy.Contains(epoch.Owner.Index)) CheckAfterSkip(epoch, ring.Order[later], later);
+                if (ring.OrderedMessages[later].DeliveredBy.Contains(epoch.Owner.Index)) CheckDeliveryAfterGap(epoch, ring.OrderedMessages[later], later);
             }
         }
     }
 
     private static void RecordDeliveryView(IncarnationRecord node, MessageRecord message)
     {
-        if (!node.View!.Id.IsTransitional) message.InRegular = true;
-        else if (message.InTransitional is null) message.InTransitional = [node.View];
-        else if (!message.InTransitional.Contains(node.View)) message.InTransitional.Add(node.View);
+        if (!node.View!.Id.IsTransitional) message.DeliveredInRegularView = true;
+        else if (message.TransitionalDeliveryViews is null) message.TransitionalDeliveryViews = [node.View];
+        else if (!message.TransitionalDeliveryViews.Contains(node.View)) message.TransitionalDeliveryViews.Add(node.View);
     }
 
     private void AdvancePosition(IncarnationRecord node, MessageRecord message)
     {
         var epoch = node.Epoch!;
-        var order = epoch.Ring.Order;
+        var order = epoch.Ring.OrderedMessages;
         var position = epoch.Position >= 0 && epoch.Position < order.Count && ReferenceEquals(order[epoch.Position], message)
             ? epoch.Position
-            : epoch.Ring.Find(message.Seq, message.Index);
+            : epoch.Ring.FindPositionAtOrAfter(message.Seq, message.Index);
         var inRegular = !node.View!.Id.IsTransitional;
         if (epoch.Position > position)
         {
@@ -137,13 +137,13 @@ public sealed partial class HistoryChecker
             RecordSkippedMessage(epoch, order[skipped], skipped, inRegular);
         }
         epoch.Position = position + 1;
-        if (inRegular) epoch.RegularEnd = position + 1;
-        else CheckAfterSkip(epoch, message, position);
+        if (inRegular) epoch.RegularViewEndPosition = position + 1;
+        else CheckDeliveryAfterGap(epoch, message, position);
         epoch.Count++;
-        epoch.DeliveryHash = Mix(epoch.DeliveryHash ^ ((ulong)message.GraphIndex + 1));
+        epoch.DeliveryHash = MixHash(epoch.DeliveryHash ^ ((ulong)message.GraphIndex + 1));
     }
 
-    private void RecordSkippedMessage(Epoch epoch, MessageRecord skipped, int position, bool inRegular)
+    private void RecordSkippedMessage(RingMembershipPeriod epoch, MessageRecord skipped, int position, bool inRegular)
     {
         if (inRegular)
         {
@@ -151,27 +151,27 @@ public sealed partial class HistoryChecker
             ReportViolation(invariant, $"{epoch.Owner} skipped {skipped} in the regular view of ring {epoch.Ring.Id}", DescribeDeliveries(skipped));
             return;
         }
-        if (epoch.FirstSkipped < 0 || position < epoch.FirstSkipped) epoch.FirstSkipped = position;
-        if (epoch.Transitional is { } view && view.MemberSet.Contains(skipped.Sender.Index))
+        if (epoch.FirstSkippedPosition < 0 || position < epoch.FirstSkippedPosition) epoch.FirstSkippedPosition = position;
+        if (epoch.TransitionalView is { } view && view.MemberSet.Contains(skipped.Sender.Index))
             ReportViolation("I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view", DescribeDeliveries(skipped));
     }
 
     /// <summary>Checks that after a gap a node delivers only messages from members of the transitional view, or from nodes that took part in a failed recovery with one of those members (I28).</summary>
-    private void CheckAfterSkip(Epoch epoch, MessageRecord message, int position)
+    private void CheckDeliveryAfterGap(RingMembershipPeriod epoch, MessageRecord message, int position)
     {
-        if (epoch.FirstSkipped < 0 || position < epoch.FirstSkipped || epoch.Transitional is not { } view) return;
+        if (epoch.FirstSkippedPosition < 0 || position < epoch.FirstSkippedPosition || epoch.TransitionalView is not { } view) return;
         if (!options.RecoveriesRecorded || view.MemberSet.Contains(message.Sender.Index)) return;
         if (epoch.Ring.Epochs.Exists(other => view.MemberSet.Contains(other.Owner.Index) && other.RecoveryPeers.Contains(message.Sender.Name.Node))) return;   // members of one transitional view deliver the same messages (I23)
-        ReportViolation("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view", DescribeDeliveries(message), DescribeDeliveries(epoch.Ring.Order[epoch.FirstSkipped]));
+        ReportViolation("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view", DescribeDeliveries(message), DescribeDeliveries(epoch.Ring.OrderedMessages[epoch.FirstSkippedPosition]));
     }
 
     /// <summary>Checks I20 (FIFO order): a sender's counters increase, and no sent message is missing while sender and receiver remain in the same view.</summary>
     private void CheckFifo(IncarnationRecord node, MessageRecord message)
     {
         var sender = message.Sender;
-        while (node.Fifo.Count <= sender.Index) node.Fifo.Add(default);
-        var (last, together) = node.Fifo[sender.Index];
-        node.Fifo[sender.Index] = (message.Counter, node.View!.MemberSet.Contains(sender.Index));
+        while (node.FifoStateBySender.Count <= sender.Index) node.FifoStateBySender.Add(default);
+        var (last, together) = node.FifoStateBySender[sender.Index];
+        node.FifoStateBySender[sender.Index] = (message.Counter, node.View!.MemberSet.Contains(sender.Index));
         if (message.Counter < last)
         {
             ReportViolation("I20", $"{node} delivered {message} after message {last} from the same sender", DescribeDeliveries(message));
@@ -180,7 +180,7 @@ public sealed partial class HistoryChecker
         if (!together || last == 0 || !node.View!.MemberSet.Contains(sender.Index)) return;
         for (var missing = last + 1; missing < message.Counter; missing++)
         {
-            if (sender.Messages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)
+            if (sender.SentMessages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)
             {
                 ReportViolation("I20", $"{node} delivered {message} without first delivering {hole} from the same sender", DescribeDeliveries(message), DescribeDeliveries(hole));
                 return;
@@ -192,12 +192,12 @@ public sealed partial class HistoryChecker
     {
         var ring = message.Ring!;
         if (ring.IsInstalledByAll) return;
-        foreach (var member in ring.Regular!.Members)
+        foreach (var member in ring.RegularView!.Members)
         {
             var incarnation = GetOrAddIncarnation(member);
             if (incarnation.IsObserved && !incarnation.HasInstalled(ring))
             {
-                ReportViolation("I26", $"{node} delivered safe {message} in {ring.Regular}, which {incarnation} had not installed", DescribeDeliveries(message));
+                ReportViolation("I26", $"{node} delivered safe {message} in {ring.RegularView}, which {incarnation} had not installed", DescribeDeliveries(message));
                 return;
             }
         }
@@ -210,7 +210,7 @@ public sealed partial class HistoryChecker
         return false;
     }
 
-    private static ulong Mix(ulong value)
+    private static ulong MixHash(ulong value)
     {
         value *= 0x9E3779B97F4A7C15;
         return value ^ (value >> 29);

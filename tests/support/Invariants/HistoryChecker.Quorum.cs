@@ -13,32 +13,32 @@ public sealed partial class HistoryChecker
     private View? _lastPrimary;
 
     /// <summary>Whether I29 and I30 apply: the configuration guarantees at most one quorate partition at any time, and no exception to that guarantee has occurred.</summary>
-    public bool HasOneQuoratePartition { get; set; } = true;
+    public bool RequiresSingleQuoratePartition { get; set; } = true;
 
     /// <summary>Whether each primary view must share a member with the previous one (I30). This does not hold with a witness, which may grant its votes to a disjoint partition once no other partition counts them.</summary>
-    public bool HasContinuity { get; set; } = true;
+    public bool RequiresPrimaryViewOverlap { get; set; } = true;
 
     /// <summary>The number of reported quorum states, summed over all incarnations.</summary>
-    public long QuorumReports { get; private set; }
+    public long QuorumReportCount { get; private set; }
 
     /// <summary>The number of views that were quorate on at least one node.</summary>
-    public int PrimaryViews => _primaries.Count;
+    public int PrimaryViewCount => _primaries.Count;
 
     /// <summary>Records and checks a quorum state that a node reported.</summary>
-    public void QuorumChanged(int incarnation, long at, QuorumState state)
+    public void RecordQuorumState(int incarnation, long at, QuorumState state)
     {
-        QuorumReports++;
+        QuorumReportCount++;
         if (state.View is not { } view) return;
         var node = _incarnations[incarnation];
         _quorumStates[incarnation] = (view, state.IsQuorate);
         if (!view.Members.Contains(node.Name)) ReportViolation("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
         if (state.IsQuorate && state.IsSynchronizing) ReportViolation("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
-        if (!state.IsSynchronizing) CheckAgreement(node, view, state);
-        if (state.IsQuorate) CheckUniqueness(node, view, at);
+        if (!state.IsSynchronizing) CheckQuorumStateAgreement(node, view, state);
+        if (state.IsQuorate) CheckSingleQuoratePartition(node, view, at);
     }
 
     /// <summary>Checks that all members of a ring report the same sequence of quorum states for it, or a prefix of that sequence.</summary>
-    private void CheckAgreement(IncarnationRecord node, View view, QuorumState state)
+    private void CheckQuorumStateAgreement(IncarnationRecord node, View view, QuorumState state)
     {
         var ring = view.Id.Ring;
         var reported = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason}";
@@ -49,17 +49,17 @@ public sealed partial class HistoryChecker
         else if (ringStates[position] != reported) ReportViolation("I32", $"quorum state {position + 1} of ring {ring} differs: {node} reported '{reported}', another member reported '{ringStates[position]}'");
     }
 
-    private void CheckUniqueness(IncarnationRecord node, View view, long at)
+    private void CheckSingleQuoratePartition(IncarnationRecord node, View view, long at)
     {
-        if (!HasOneQuoratePartition) return;
+        if (!RequiresSingleQuoratePartition) return;
         foreach (var (other, reported) in _quorumStates)
         {
-            if (!reported.IsQuorate || _incarnations[other].Stopped is not null || HaveCommonNode(reported.View, view)) continue;
+            if (!reported.IsQuorate || _incarnations[other].StopReason is not null || HaveCommonNode(reported.View, view)) continue;
             ReportViolation("I29", $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate in {FormatViewMembers(reported.View)}");
         }
 
         if (!_primaries.Add(view.Id.Ring)) return;
-        if (HasContinuity && _lastPrimary is { } last && !HaveCommonNode(last, view)) ReportViolation("I30", $"primary view {FormatViewMembers(view)} shares no member with the previous primary view {FormatViewMembers(last)}");
+        if (RequiresPrimaryViewOverlap && _lastPrimary is { } last && !HaveCommonNode(last, view)) ReportViolation("I30", $"primary view {FormatViewMembers(view)} shares no member with the previous primary view {FormatViewMembers(last)}");
         _lastPrimary = view;
     }
 

@@ -6,7 +6,7 @@ namespace Membership.Invariants;
 public sealed partial class HistoryChecker
 {
     /// <summary>The number of events, messages and views that this segment holds.</summary>
-    public int Size => _graph.Count + _incarnations.Sum(static node => node.Events.Count);
+    public int SegmentItemCount => _graph.Count + _incarnations.Sum(static node => node.Events.Count);
 
     /// <summary>Whether the segment can end now. No view is partly installed and no message is partly delivered, so the next segment does not need this segment's message order.</summary>
     public bool CanEndSegment => HealthyNodes.All(IsCaughtUpWithRing);
@@ -18,11 +18,11 @@ public sealed partial class HistoryChecker
     /// </remarks>
     public HistoryChecker EndSegment()
     {
-        Finish(new HistoryEnding());
+        RunFinalChecks(new HistoryEnding());
         var next = new HistoryChecker(options)
         {
-            HasOneQuoratePartition = HasOneQuoratePartition,
-            HasContinuity = HasContinuity,
+            RequiresSingleQuoratePartition = RequiresSingleQuoratePartition,
+            RequiresPrimaryViewOverlap = RequiresPrimaryViewOverlap,
             ChecksExclusiveIntervals = ChecksExclusiveIntervals,
             _lastPrimary = _lastPrimary,
         };
@@ -35,8 +35,8 @@ public sealed partial class HistoryChecker
         foreach (var node in carried) next.CarryOverView(node);
         foreach (var node in carried) next.CarryOverMessages(node, this);
         foreach (var node in carried) next.CarryOverQuorum(node, this);
-        (next.RegularViews, next.Sends, next.Deliveries) = (RegularViews, Sends, Deliveries);
-        (next.GroupChanges, next.GroupDeliveries) = (GroupChanges, GroupDeliveries);
+        (next.RegularViewCount, next.SendCount, next.DeliveryCount) = (RegularViewCount, SendCount, DeliveryCount);
+        (next.GroupChangeCount, next.GroupDeliveryCount) = (GroupChangeCount, GroupDeliveryCount);
         return next;
     }
 
@@ -44,27 +44,27 @@ public sealed partial class HistoryChecker
     {
         if (node.View is not { } view) return true;
         if (view.Id.IsTransitional || node.Epoch is not { } epoch || node.Groups.Epoch is not { } groups) return false;
-        if (epoch.Position != epoch.Ring.Order.Count) return false;
-        return view.Members.Select(GetOrAddIncarnation).Where(static member => member.Stopped is null).All(member =>
+        if (epoch.Position != epoch.Ring.OrderedMessages.Count) return false;
+        return view.Members.Select(GetOrAddIncarnation).Where(static member => member.StopReason is null).All(member =>
             member.View == view && member.Groups.Epoch is { } other && EventsSharedWith(groups, other).Count == EventsSharedWith(other, groups).Count);
     }
 
     private void CarryOverView(IncarnationRecord old)
     {
         var node = GetOrAddIncarnation(old.Name);
-        (node.Identity, node.Stopped) = (old.Identity, old.Stopped);
-        if (old.View is not { } view || old.Epoch is not { Ring.Regular: { } regular } epoch) return;
+        (node.Identity, node.StopReason) = (old.Identity, old.StopReason);
+        if (old.View is not { } view || old.Epoch is not { Ring.RegularView: { } regular } epoch) return;
         var ring = GetOrAddRing(epoch.Ring.Id);
         GetOrAddView(node, regular.Id, regular.Members).InstalledBy.Add(node.Index);
         ring.IsInstalledByAll |= epoch.Ring.IsInstalledByAll;
         node.View = GetOrAddView(node, view.Id, view.Members);
         node.View.InstalledBy.Add(node.Index);
-        var next = new Epoch(node, ring, isPartial: false);
+        var next = new RingMembershipPeriod(node, ring, isPartial: false);
         next.RecoveryPeers.AddRange(epoch.RecoveryPeers);
         ring.Epochs.Add(next);
         node.Epochs.Add(next);
         if (old.Groups.Epoch is not { } groups) return;
-        var carried = new GroupEpoch(node, ring, groups.Known)
+        var carried = new GroupViewPeriod(node, ring, groups.KnownIncarnations)
         {
             HasSeenUnknownNode = groups.HasSeenUnknownNode,
             HasAllJoinLists = groups.HasAllJoinLists,
@@ -79,7 +79,7 @@ public sealed partial class HistoryChecker
     private void CarryOverMessages(IncarnationRecord old, HistoryChecker before)
     {
         var node = GetOrAddIncarnation(old.Name);
-        foreach (var message in old.Messages.Values.Where(static message => message is { IsSent: true, IsFailed: false, Ring: null }))
+        foreach (var message in old.SentMessages.Values.Where(static message => message is { IsSent: true, IsFailed: false, Ring: null }))
         {
             var copy = GetOrAddMessage(node, message.Counter);
             (copy.IsSent, copy.SentAt, copy.Hash, copy.Size, copy.Level) =
@@ -89,16 +89,16 @@ public sealed partial class HistoryChecker
         foreach (var sender in _incarnations)
         {
             var index = before._byName[sender.Name].Index;
-            node.Fifo.Add(old.Fifo.ElementAtOrDefault(index));
+            node.FifoStateBySender.Add(old.FifoStateBySender.ElementAtOrDefault(index));
             if (old.Groups.LastCounterBySender.TryGetValue(index, out var last)) node.Groups.LastCounterBySender[sender.Index] = last;
         }
 
         var (from, to) = (old.Groups, node.Groups);
         to.MembersHash = from.MembersHash;
-        foreach (var (slot, request) in from.Requests) to.Requests.Add(slot, request);
+        foreach (var (slot, request) in from.JoinRequestsBySlot) to.JoinRequestsBySlot.Add(slot, request);
         foreach (var (member, requests) in from.ByMember) to.ByMember.Add(member, requests);
         foreach (var (name, group) in from.Groups) to.Groups.Add(name, group);
-        foreach (var (counter, sent) in from.Sent.Where(static pair => pair.Value.Outcome is null)) to.Sent.Add(counter, sent);
+        foreach (var (counter, sent) in from.SentMessages.Where(static pair => pair.Value.Outcome is null)) to.SentMessages.Add(counter, sent);
     }
 
     private void CarryOverQuorum(IncarnationRecord old, HistoryChecker before)

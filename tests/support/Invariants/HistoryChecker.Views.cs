@@ -7,7 +7,7 @@ namespace Membership.Invariants;
 public sealed partial class HistoryChecker
 {
     /// <summary>Records and checks the installation of a view on a node.</summary>
-    public void Installed(int incarnation, long at, ViewId id, IReadOnlyList<ViewMember> members)
+    public void RecordViewInstall(int incarnation, long at, ViewId id, IReadOnlyList<ViewMember> members)
     {
         var node = _incarnations[incarnation];
         var view = GetOrAddView(node, id, members);
@@ -18,8 +18,8 @@ public sealed partial class HistoryChecker
         var before = node.View;
         node.View = view;
         if (!CheckViewsAlternate(node, before, view)) return;
-        if (id.IsTransitional) EnterTransitional(node, before!, view);
-        else EnterRegular(node, before, view);
+        if (id.IsTransitional) EnterTransitionalView(node, before!, view);
+        else EnterRegularView(node, before, view);
         ForgetAbsentSenders(node, view);
         UpdateGroupsForView(node, before, view);
     }
@@ -37,8 +37,8 @@ public sealed partial class HistoryChecker
         _graph.Add(known);
         if (!id.IsTransitional)
         {
-            RegularViews++;
-            GetOrAddRing(id.Ring).Regular = known;
+            RegularViewCount++;
+            GetOrAddRing(id.Ring).RegularView = known;
         }
         var view = known;
         foreach (var member in members) view.MemberSet.Add(GetOrAddIncarnation(member).Index);
@@ -53,14 +53,14 @@ public sealed partial class HistoryChecker
         return false;
     }
 
-    private void EnterTransitional(IncarnationRecord node, ViewRecord before, ViewRecord view)
+    private void EnterTransitionalView(IncarnationRecord node, ViewRecord before, ViewRecord view)
     {
-        node.Epoch!.Transitional = view;
+        node.Epoch!.TransitionalView = view;
         if (view.Id.OldRing != before.Id.Ring) ReportViolation("I10", $"{node} installed {view}, whose old ring is not the ring of {before}");
         CheckTransitionalIsSubset(node, view, before);
     }
 
-    private void EnterRegular(IncarnationRecord node, ViewRecord? before, ViewRecord view)
+    private void EnterRegularView(IncarnationRecord node, ViewRecord? before, ViewRecord view)
     {
         if (before is not null)
         {
@@ -76,7 +76,7 @@ public sealed partial class HistoryChecker
         if (node.Epoch is { } epoch) CloseEpoch(epoch);
         var ring = GetOrAddRing(view.Id.Ring);
         if (node.EpochOf(ring) is not null) return;
-        var next = new Epoch(node, ring, node.JoinsLate && before is null);
+        var next = new RingMembershipPeriod(node, ring, node.JoinsLate && before is null);
         ring.Epochs.Add(next);
         node.Epochs.Add(next);
     }
@@ -91,29 +91,29 @@ public sealed partial class HistoryChecker
         }
     }
 
-    private void CloseEpoch(Epoch epoch)
+    private void CloseEpoch(RingMembershipPeriod epoch)
     {
         epoch.IsClosed = true;
         if (epoch.IsPartial) return;
         CheckOwnMessages(epoch);
-        if (epoch.Transitional is not { } transitional) return;
-        if (transitional.FirstClosed is not { } first)
+        if (epoch.TransitionalView is not { } transitional) return;
+        if (transitional.FirstClosedPeriod is not { } first)
         {
-            transitional.FirstClosed = epoch;
+            transitional.FirstClosedPeriod = epoch;
             return;
         }
         if (first.Count == epoch.Count && first.DeliveryHash == epoch.DeliveryHash) return;
-        var difference = epoch.Ring.Order.Find(message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
+        var difference = epoch.Ring.OrderedMessages.Find(message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
         ReportViolation(
             "I23",
             $"{first.Owner} and {epoch.Owner} both installed {transitional} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
             difference is null ? "the same messages in a different order" : DescribeDeliveries(difference));
     }
 
-    private void CheckOwnMessages(Epoch epoch)
+    private void CheckOwnMessages(RingMembershipPeriod epoch)
     {
-        var order = epoch.Ring.Order;
-        for (var position = epoch.FirstSkipped >= 0 ? epoch.FirstSkipped : epoch.Position; position < order.Count; position++)
+        var order = epoch.Ring.OrderedMessages;
+        for (var position = epoch.FirstSkippedPosition >= 0 ? epoch.FirstSkippedPosition : epoch.Position; position < order.Count; position++)
         {
             if (order[position].Sender != epoch.Owner || order[position].DeliveredBy.Contains(epoch.Owner.Index)) continue;
             ReportViolation("I22", $"{epoch.Owner} left ring {epoch.Ring.Id} without delivering its own {order[position]}", DescribeDeliveries(order[position]));
@@ -124,9 +124,9 @@ public sealed partial class HistoryChecker
     /// <summary>Resets the FIFO gap check (I20) for senders outside the view, because they may send messages that this node never receives.</summary>
     private static void ForgetAbsentSenders(IncarnationRecord node, ViewRecord view)
     {
-        for (var sender = 0; sender < node.Fifo.Count; sender++)
+        for (var sender = 0; sender < node.FifoStateBySender.Count; sender++)
         {
-            if (!view.MemberSet.Contains(sender)) node.Fifo[sender] = (node.Fifo[sender].Counter, false);
+            if (!view.MemberSet.Contains(sender)) node.FifoStateBySender[sender] = (node.FifoStateBySender[sender].Counter, false);
         }
     }
 }

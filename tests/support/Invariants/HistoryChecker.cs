@@ -8,9 +8,9 @@ namespace Membership.Invariants;
 public sealed record HistoryOptions
 {
     /// <summary>Whether every incarnation in the cluster records its events in this checker. If so, a message from an unknown incarnation violates I1.</summary>
-    public bool AllObserved { get; init; } = true;
+    public bool AllIncarnationsObserved { get; init; } = true;
 
-    /// <summary>Whether <see cref="HistoryChecker.Recovering"/> is called for each recovery. If so, the check of I19 can be strict about delivery obligations (I28).</summary>
+    /// <summary>Whether <see cref="HistoryChecker.RecordRecovery"/> is called for each recovery. If so, the check of I19 can be strict about delivery obligations (I28).</summary>
     public bool RecoveriesRecorded { get; init; } = true;
 }
 
@@ -21,7 +21,7 @@ public sealed record HistoryEnding
     public bool IsQuiesced { get; init; }
 
     /// <summary>The sets of incarnations that can reach each other and no other node, as indexes from <see cref="HistoryChecker.AddIncarnation"/>. Null if unknown.</summary>
-    public IReadOnlyList<IReadOnlyList<int>>? Cliques { get; init; }
+    public IReadOnlyList<IReadOnlyList<int>>? ConnectedPartitions { get; init; }
 
     /// <summary>The time after which no event justifies a new view (I15). Null if there is no such time.</summary>
     public long? StableSince { get; init; }
@@ -30,8 +30,8 @@ public sealed record HistoryEnding
 /// <summary>The test oracle for a cluster history. It receives the events of all incarnations in time order and checks the invariants I1 to I40.</summary>
 /// <remarks>
 /// The invariants are defined in docs/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, and TOCS'95).
-/// Safety properties that a single event can violate are checked immediately, in constant time per delivery. <see cref="Finish"/> checks the rest.
-/// Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories (<see cref="JsonHistory"/>).
+/// Safety properties that a single event can violate are checked immediately, in constant time per delivery. <see cref="RunFinalChecks"/> checks the rest.
+/// Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories (<see cref="JsonHistoryReader"/>).
 /// </remarks>
 public sealed partial class HistoryChecker(HistoryOptions options)
 {
@@ -54,13 +54,13 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     public IReadOnlyList<Violation> Violations => _violations;
 
     /// <summary>The number of regular views that at least one node installed.</summary>
-    public int RegularViews { get; private set; }
+    public int RegularViewCount { get; private set; }
 
     /// <summary>The number of message deliveries, summed over all incarnations.</summary>
-    public long Deliveries { get; private set; }
+    public long DeliveryCount { get; private set; }
 
     /// <summary>The number of messages that nodes accepted for sending.</summary>
-    public long Sends { get; private set; }
+    public long SendCount { get; private set; }
 
     /// <summary>Registers an incarnation (one run of a node) and returns the index that identifies it in the other calls.</summary>
     /// <param name="node">The node id and incarnation id. The pair is never reused.</param>
@@ -84,14 +84,14 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     public int IndexOf(ViewMember node) => GetOrAddIncarnation(node).Index;
 
     /// <summary>Returns the events of one incarnation in the order in which they occurred.</summary>
-    public IReadOnlyList<HistoryEvent> Events(int incarnation) => _incarnations[incarnation].Events;
+    public IReadOnlyList<HistoryEvent> GetIncarnationEvents(int incarnation) => _incarnations[incarnation].Events;
 
     /// <summary>Formats an event together with the message or view that it refers to.</summary>
     public string Describe(HistoryEvent historyEvent) =>
         historyEvent.Subject < 0 ? historyEvent.Kind.ToString() : $"{historyEvent.Kind} {_graph[historyEvent.Subject]}";
 
     /// <summary>Records that a node accepted a message for sending.</summary>
-    public void Sent(int incarnation, long at, ulong counter, ulong hash, int size, DeliveryLevel level)
+    public void RecordSend(int incarnation, long at, ulong counter, ulong hash, int size, DeliveryLevel level)
     {
         var sender = _incarnations[incarnation];
         var message = GetOrAddMessage(sender, counter);
@@ -101,29 +101,29 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         message.Hash = hash;
         message.Size = size;
         message.Level = level;
-        message.ViewsAtSend = sender.Epochs.Count;
+        message.SenderViewCountAtSend = sender.Epochs.Count;
         if (sender.Epoch is { Position: > 0 } epoch)
         {
-            var last = epoch.Ring.Order[epoch.Position - 1];
+            var last = epoch.Ring.OrderedMessages[epoch.Position - 1];
             (message.PredecessorRing, message.PredecessorSeq, message.PredecessorIndex) = (epoch.Ring, last.Seq, last.Index);
         }
-        Sends++;
+        SendCount++;
         sender.Events.Add(new HistoryEvent(HistoryEventKind.Send, at, message.GraphIndex));
     }
 
     /// <summary>Records that a sender withdrew a message that it had accepted.</summary>
-    public void Failed(int incarnation, long at, ulong counter)
+    public void RecordSendFailure(int incarnation, long at, ulong counter)
     {
         var sender = _incarnations[incarnation];
         var message = GetOrAddMessage(sender, counter);
         message.IsFailed = true;
-        if (sender.Groups.Sent.ContainsKey(counter)) RecordOutcome(sender, counter, "failed");
+        if (sender.Groups.SentMessages.ContainsKey(counter)) RecordOutcome(sender, counter, "failed");
         sender.Events.Add(new HistoryEvent(HistoryEventKind.Failed, at, message.GraphIndex));
         if (message.Ring is not null) ReportViolation("I24", $"{sender} withdrew {message}, but it was delivered", DescribeDeliveries(message));
     }
 
     /// <summary>Records that a node took part in a recovery of its old ring with the given members, whether or not the recovery completed.</summary>
-    public void Recovering(int incarnation, RingId old, IReadOnlyList<NodeId> members)
+    public void RecordRecovery(int incarnation, RingId old, IReadOnlyList<NodeId> members)
     {
         if (_incarnations[incarnation].Epoch is not { } epoch || epoch.Ring.Id != old) return;
         foreach (var member in members)
@@ -133,24 +133,24 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     }
 
     /// <summary>Records that a node's process crashed.</summary>
-    public void Crashed(int incarnation, long at) => Stop(incarnation, at, HistoryEventKind.Crash);
+    public void RecordCrash(int incarnation, long at) => RecordStop(incarnation, at, HistoryEventKind.Crash);
 
     /// <summary>Records that a node left the cluster gracefully.</summary>
-    public void Left(int incarnation, long at) => Stop(incarnation, at, HistoryEventKind.Leave);
+    public void RecordGracefulLeave(int incarnation, long at) => RecordStop(incarnation, at, HistoryEventKind.Leave);
 
     /// <summary>Records that the recording of a healthy node ends.</summary>
-    public void Ended(int incarnation, long at) => _incarnations[incarnation].Events.Add(new HistoryEvent(HistoryEventKind.End, at, -1));
+    public void RecordEndOfObservation(int incarnation, long at) => _incarnations[incarnation].Events.Add(new HistoryEvent(HistoryEventKind.End, at, -1));
 
-    private void Stop(int incarnation, long at, HistoryEventKind kind)
+    private void RecordStop(int incarnation, long at, HistoryEventKind kind)
     {
-        _incarnations[incarnation].Stopped = kind;
+        _incarnations[incarnation].StopReason = kind;
         _incarnations[incarnation].Events.Add(new HistoryEvent(kind, at, -1));
     }
 
     private IncarnationRecord GetOrAddIncarnation(ViewMember name)
     {
         if (_byName.TryGetValue(name, out var known)) return known;
-        var fresh = new IncarnationRecord(_incarnations.Count, name, new Identity());
+        var fresh = new IncarnationRecord(_incarnations.Count, name, new PersistentNodeIdentity());
         _byName.Add(name, fresh);
         _incarnations.Add(fresh);
         return fresh;
@@ -164,10 +164,10 @@ public sealed partial class HistoryChecker(HistoryOptions options)
 
     private MessageRecord GetOrAddMessage(IncarnationRecord sender, ulong counter)
     {
-        if (sender.Messages.TryGetValue(counter, out var known)) return known;
+        if (sender.SentMessages.TryGetValue(counter, out var known)) return known;
         var fresh = new MessageRecord(_graph.Count, sender, counter);
         _graph.Add(fresh);
-        sender.Messages.Add(counter, fresh);
+        sender.SentMessages.Add(counter, fresh);
         return fresh;
     }
 

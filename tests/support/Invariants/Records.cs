@@ -64,7 +64,7 @@ internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ul
     public DeliveryLevel Level { get; set; }
 
     /// <summary>The number of regular views that the sender had installed when it sent the message.</summary>
-    public int ViewsAtSend { get; set; }
+    public int SenderViewCountAtSend { get; set; }
 
     /// <summary>The ring of the last message that the sender delivered before sending this one. The next two properties hold that message's position.</summary>
     public RingRecord? PredecessorRing { get; set; }
@@ -81,10 +81,10 @@ internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ul
     public int Index { get; set; }
 
     /// <summary>Whether any node delivered the message in the regular view.</summary>
-    public bool InRegular { get; set; }
+    public bool DeliveredInRegularView { get; set; }
 
     /// <summary>The transitional views in which any node delivered the message.</summary>
-    public List<ViewRecord>? InTransitional { get; set; }
+    public List<ViewRecord>? TransitionalDeliveryViews { get; set; }
 
     public IncarnationSet DeliveredBy;
 
@@ -108,7 +108,7 @@ internal sealed class ViewRecord(int graphIndex, ViewId id, ViewMember[] members
     public IncarnationSet InstalledBy;
 
     /// <summary>For a transitional view, the first epoch that ended with it. Later epochs are compared with this one to check I23.</summary>
-    public Epoch? FirstClosed { get; set; }
+    public RingMembershipPeriod? FirstClosedPeriod { get; set; }
 
     public override string ToString() =>
         $"{(Id.IsTransitional ? "transitional" : "regular")} view {Id} ({string.Join(',', Members.Select(member => member.Node.Value))})";
@@ -119,23 +119,23 @@ internal sealed class RingRecord(RingId id)
 {
     public RingId Id { get; } = id;
 
-    public ViewRecord? Regular { get; set; }
+    public ViewRecord? RegularView { get; set; }
 
-    public List<MessageRecord> Order { get; } = [];
+    public List<MessageRecord> OrderedMessages { get; } = [];
 
-    public List<Epoch> Epochs { get; } = [];
+    public List<RingMembershipPeriod> Epochs { get; } = [];
 
     /// <summary>Whether every member is known to have installed the regular view, so that I26 needs no further checks.</summary>
     public bool IsInstalledByAll { get; set; }
 
     /// <summary>Returns the first position in the total order that is at or after (seq, index).</summary>
-    public int Find(ulong seq, int index)
+    public int FindPositionAtOrAfter(ulong seq, int index)
     {
-        var (low, high) = (0, Order.Count);
+        var (low, high) = (0, OrderedMessages.Count);
         while (low < high)
         {
             var middle = (low + high) >> 1;
-            if (Order[middle].CompareOrder(seq, index) < 0) low = middle + 1;
+            if (OrderedMessages[middle].CompareOrder(seq, index) < 0) low = middle + 1;
             else high = middle;
         }
         return low;
@@ -143,7 +143,7 @@ internal sealed class RingRecord(RingId id)
 }
 
 /// <summary>The period that one incarnation spends in one ring: from its regular view to the next regular view, including the transitional view.</summary>
-internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPartial)
+internal sealed class RingMembershipPeriod(IncarnationRecord owner, RingRecord ring, bool isPartial)
 {
     public IncarnationRecord Owner { get; } = owner;
 
@@ -156,17 +156,17 @@ internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPar
     public int Position { get; set; } = isPartial ? -1 : 0;
 
     /// <summary>The position in the total order after the last delivery in the regular view.</summary>
-    public int RegularEnd { get; set; }
+    public int RegularViewEndPosition { get; set; }
 
     /// <summary>The first position that was skipped in the transitional view, or -1 if none was skipped.</summary>
-    public int FirstSkipped { get; set; } = -1;
+    public int FirstSkippedPosition { get; set; } = -1;
 
     /// <summary>An order-dependent hash of the delivered messages, used to check I23 and I24.</summary>
     public ulong DeliveryHash { get; set; }
 
     public int Count { get; set; }
 
-    public ViewRecord? Transitional { get; set; }
+    public ViewRecord? TransitionalView { get; set; }
 
     public bool IsClosed { get; set; }
 
@@ -175,7 +175,7 @@ internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPar
 }
 
 /// <summary>The recorded history of one incarnation, which is one run of a node's daemon.</summary>
-internal sealed class IncarnationRecord(int index, ViewMember name, Identity identity)
+internal sealed class IncarnationRecord(int index, ViewMember name, PersistentNodeIdentity identity)
 {
     public int Index { get; } = index;
 
@@ -188,30 +188,30 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
 
     public bool JoinsLate { get; set; }
 
-    public Identity Identity { get; set; } = identity;
+    public PersistentNodeIdentity Identity { get; set; } = identity;
 
     public List<HistoryEvent> Events { get; } = [];
 
     /// <summary>The messages that this incarnation sent, by message counter.</summary>
-    public Dictionary<ulong, MessageRecord> Messages { get; } = [];
+    public Dictionary<ulong, MessageRecord> SentMessages { get; } = [];
 
-    public List<Epoch> Epochs { get; } = [];
+    public List<RingMembershipPeriod> Epochs { get; } = [];
 
-    public Epoch? Epoch => Epochs.Count > 0 ? Epochs[^1] : null;
+    public RingMembershipPeriod? Epoch => Epochs.Count > 0 ? Epochs[^1] : null;
 
     public ViewRecord? View { get; set; }
 
     /// <summary>How the incarnation stopped: by a crash or by leaving. Null if it is running or was healthy when recording ended.</summary>
-    public HistoryEventKind? Stopped { get; set; }
+    public HistoryEventKind? StopReason { get; set; }
 
-    public GroupRecord Groups { get; } = new();
+    public IncarnationGroupHistory Groups { get; } = new();
 
     /// <summary>For each sender, the last delivered counter and whether the sender has remained in this node's view since then.</summary>
-    public List<(ulong Counter, bool Together)> Fifo { get; } = [];
+    public List<(ulong Counter, bool Together)> FifoStateBySender { get; } = [];
 
-    public bool HasInstalled(RingRecord ring) => ring.Regular is { } view && view.InstalledBy.Contains(Index);
+    public bool HasInstalled(RingRecord ring) => ring.RegularView is { } view && view.InstalledBy.Contains(Index);
 
-    public Epoch? EpochOf(RingRecord ring)
+    public RingMembershipPeriod? EpochOf(RingRecord ring)
     {
         for (var i = Epochs.Count - 1; i >= 0; i--)
         {
@@ -224,7 +224,7 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
 }
 
 /// <summary>A node together with its disk, across restarts. I11 requires increasing ring sequence numbers per identity. A restart without the disk creates a new identity.</summary>
-internal sealed class Identity
+internal sealed class PersistentNodeIdentity
 {
     public ulong LastSequence { get; set; }
 

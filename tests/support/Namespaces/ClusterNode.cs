@@ -7,7 +7,7 @@ public sealed class ClusterNode : IDisposable
 {
     private readonly NamespaceCluster _cluster;
     private readonly List<DaemonProcess> _runs = [];
-    private NodeApi? _api;
+    private NodeApiClient? _api;
     private bool _isMounted;
 
     internal ClusterNode(NamespaceCluster cluster, int id)
@@ -17,9 +17,9 @@ public sealed class ClusterNode : IDisposable
         ConfigurationPath = cluster.ConfigurationPath;
         Directory.CreateDirectory(StateDirectory);
         File.SetUnixFileMode(StateDirectory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        if (cluster.Plan.StateDirectorySize is { } size)
+        if (cluster.Options.StateDirectorySize is { } size)
         {
-            Command.Run("mount", "-t", "tmpfs", "-o", $"size={size},mode=0700", "tmpfs", StateDirectory);
+            ExternalCommand.Run("mount", "-t", "tmpfs", "-o", $"size={size},mode=0700", "tmpfs", StateDirectory);
             _isMounted = true;
         }
     }
@@ -28,7 +28,7 @@ public sealed class ClusterNode : IDisposable
     public int Id { get; }
 
     /// <summary>The node's name in the configuration.</summary>
-    public string Name => $"{_cluster.Plan.NodeNamePrefix}{Id}";
+    public string Name => $"{_cluster.Options.NodeNamePrefix}{Id}";
 
     /// <summary>The configuration file that the daemon starts with: the cluster's shared file, or a copy in a directory with node-specific files.</summary>
     public string ConfigurationPath { get; set; }
@@ -44,27 +44,27 @@ public sealed class ClusterNode : IDisposable
     public DaemonProcess Daemon => _runs.Count > 0 ? _runs[^1] : throw new InvalidOperationException($"{Name} was never started");
 
     /// <summary>The last line that the daemon logged, or an empty string if it logged nothing.</summary>
-    public string LastLine => _runs.Count > 0 && Daemon.Lines is [.., var last] ? last.Text : "";
+    public string LastLogLine => _runs.Count > 0 && Daemon.LogLines is [.., var last] ? last.Text : "";
 
     /// <summary>All daemon processes that were started for this node, oldest first.</summary>
-    public IReadOnlyList<DaemonProcess> Runs => _runs;
+    public IReadOnlyList<DaemonProcess> DaemonProcesses => _runs;
 
     /// <summary>True while the node's daemon is running.</summary>
     public bool IsRunning => _runs.Count > 0 && Daemon.IsRunning;
 
     /// <summary>The gRPC client for the node's daemon. It connects on demand.</summary>
-    public NodeApi Api => _api ??= new NodeApi(SocketPath);
+    public NodeApiClient Api => _api ??= new NodeApiClient(SocketPath);
 
     /// <summary>Starts the daemon without waiting for it to become ready.</summary>
     public void Start(params ReadOnlySpan<string> extraArguments)
     {
         if (IsRunning) throw new InvalidOperationException($"{Name} is already running");
-        _runs.Add(DaemonProcess.StartProgram(DaemonProgram.Daemon, _cluster.Network.Namespace(Id), _cluster.Errors,
+        _runs.Add(DaemonProcess.StartProgram(ExecutablesUnderTest.DaemonPath, _cluster.Network.GetNamespaceName(Id), _cluster.Errors,
             ["--config", ConfigurationPath, "--node", Name, "--state-dir", StateDirectory, "--socket", SocketPath, .. extraArguments]));
     }
 
     /// <summary>Returns the current regular view, or null if the daemon does not respond or has no view yet.</summary>
-    public async Task<View?> ViewAsync() => (await Api.TryGetStatusAsync())?.View;
+    public async Task<View?> GetCurrentViewAsync() => (await Api.TryGetStatusAsync())?.View;
 
     /// <summary>Stops the daemon, closes the API connection and unmounts the state directory.</summary>
     public void Dispose()
@@ -73,7 +73,7 @@ public sealed class ClusterNode : IDisposable
         _api?.Dispose();
         _api = null;
         if (!_isMounted) return;
-        Command.Run("umount", StateDirectory);
+        ExternalCommand.Run("umount", StateDirectory);
         _isMounted = false;
     }
 }

@@ -12,22 +12,22 @@ public sealed class DaemonProcess : IDisposable
     private readonly List<(TimeSpan At, string Text)> _lines = [];
     private readonly long _started = Stopwatch.GetTimestamp();
     private readonly TaskCompletionSource _logEnded = new();
-    private readonly UnexpectedErrors _errors;
+    private readonly UnexpectedErrorCollector _errors;
     private readonly bool _ownsErrors;
     private bool _paused;
     private bool _isDisposed;
 
-    private DaemonProcess(Process process, UnexpectedErrors? errors) =>
+    private DaemonProcess(Process process, UnexpectedErrorCollector? errors) =>
         (_process, _errors, _ownsErrors) = (process, errors ?? new(), errors is null);
 
     /// <summary>Starts the daemon in the given network namespace, or in the current one if <paramref name="networkNamespace"/> is null.</summary>
     /// <remarks>Disposing the result throws if the daemon has logged an unexpected exception.</remarks>
     public static DaemonProcess Start(string? networkNamespace, params ReadOnlySpan<string> arguments) =>
-        StartProgram(DaemonProgram.Daemon, networkNamespace, errors: null, arguments);
+        StartProgram(ExecutablesUnderTest.DaemonPath, networkNamespace, errors: null, arguments);
 
     /// <summary>Starts a specific daemon executable, for example one from another build.</summary>
     /// <param name="errors">Collects the daemon's unexpected exceptions for the caller to check. If null, disposing the process checks them.</param>
-    public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrors? errors,
+    public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrorCollector? errors,
         params ReadOnlySpan<string> arguments)
     {
         var start = new ProcessStartInfo(networkNamespace is null ? program : "ip")
@@ -36,7 +36,7 @@ public sealed class DaemonProcess : IDisposable
             RedirectStandardError = true,
             RedirectStandardInput = true,
         };
-        if (DaemonProgram.DotnetRoot is { } root) start.Environment["DOTNET_ROOT"] = root;
+        if (ExecutablesUnderTest.DotnetRoot is { } root) start.Environment["DOTNET_ROOT"] = root;
         // "ip netns exec" replaces itself with the program, so the process id is the daemon's.
         if (networkNamespace is not null)
             foreach (var part in new[] { "netns", "exec", networkNamespace, program }) start.ArgumentList.Add(part);
@@ -56,13 +56,13 @@ public sealed class DaemonProcess : IDisposable
     }
 
     /// <summary>Process id.</summary>
-    public int Id => _process.Id;
+    public int ProcessId => _process.Id;
 
     /// <summary>True until the process has exited.</summary>
     public bool IsRunning => !_process.HasExited;
 
     /// <summary>All lines written to standard output and standard error so far, each with the time since the process started.</summary>
-    public IReadOnlyList<(TimeSpan At, string Text)> Lines
+    public IReadOnlyList<(TimeSpan At, string Text)> LogLines
     {
         get
         {
@@ -71,24 +71,24 @@ public sealed class DaemonProcess : IDisposable
     }
 
     /// <summary>The whole log as a single string with timestamps.</summary>
-    public string Log => string.Join('\n', Lines.Select(line => $"{line.At.TotalSeconds,8:0.000} {line.Text}"));
+    public string Log => string.Join('\n', LogLines.Select(line => $"{line.At.TotalSeconds,8:0.000} {line.Text}"));
 
     /// <summary>Kills the daemon with SIGKILL to simulate a crash.</summary>
-    public void Kill() => Native.Signal(Id, Native.SignalKill);
+    public void Kill() => LinuxSystemCalls.Signal(ProcessId, LinuxSystemCalls.SignalKill);
 
     /// <summary>Requests a clean shutdown with SIGTERM.</summary>
-    public void Terminate() => Native.Signal(Id, Native.SignalTerminate);
+    public void Terminate() => LinuxSystemCalls.Signal(ProcessId, LinuxSystemCalls.SignalTerminate);
 
     /// <summary>Freezes the daemon with SIGSTOP.</summary>
     public void Pause()
     {
-        _paused = Native.Signal(Id, Native.SignalStop);
+        _paused = LinuxSystemCalls.Signal(ProcessId, LinuxSystemCalls.SignalStop);
     }
 
     /// <summary>Resumes a frozen daemon with SIGCONT.</summary>
     public void Resume()
     {
-        Native.Signal(Id, Native.SignalContinue);
+        LinuxSystemCalls.Signal(ProcessId, LinuxSystemCalls.SignalContinue);
         _paused = false;
     }
 
@@ -103,7 +103,7 @@ public sealed class DaemonProcess : IDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"daemon {Id} is still running after {deadline.TotalSeconds} s; last log lines:\n{string.Join('\n', Lines.TakeLast(10).Select(line => line.Text))}");
+            throw new TimeoutException($"daemon {ProcessId} is still running after {deadline.TotalSeconds} s; last log lines:\n{string.Join('\n', LogLines.TakeLast(10).Select(line => line.Text))}");
         }
 
         return _process.ExitCode;
@@ -155,7 +155,7 @@ public sealed class DaemonProcess : IDisposable
     private void AppendLogLine(string? line)
     {
         if (line is null) return;
-        _errors.Inspect(line);
+        _errors.InspectLogLine(line);
         lock (_lines) _lines.Add((Stopwatch.GetElapsedTime(_started), line));
     }
 }

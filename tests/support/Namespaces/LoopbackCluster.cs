@@ -24,7 +24,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     private readonly string _extraConfiguration;
     private readonly DaemonProcess?[] _daemons;
     private readonly List<DaemonProcess> _runs = [];
-    private readonly NodeApi?[] _apis;
+    private readonly NodeApiClient?[] _apis;
     private IssuedCertificate? _authority;
 
     /// <summary>Writes the configuration and the cluster key. Does not start any daemon.</summary>
@@ -35,19 +35,19 @@ public sealed class LoopbackCluster : IAsyncDisposable
     {
         (_nodes, _port) = (nodes, FindPort(nodes));
         _daemons = new DaemonProcess?[nodes + 1];
-        _apis = new NodeApi?[nodes + 1];
+        _apis = new NodeApiClient?[nodes + 1];
         Folder = Directory.CreateTempSubdirectory("membership-loopback-").FullName;
         WritePrivate("cluster.key", $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n");
         _configurationHeader = $"cluster: loopback\nkey_file: cluster.key\ntiming: {timing}\nquorum: {{ mode: majority }}\nnodes:\n";
         _extraConfiguration = extraConfiguration.Replace("{api}", $"127.0.2.0/24:{ApiPort}", StringComparison.Ordinal);
-        Configure([.. Enumerable.Range(1, nodes)]);
+        RewriteConfiguration([.. Enumerable.Range(1, nodes)]);
     }
 
     /// <summary>Rewrites the configuration file with the given nodes. Running daemons keep the old configuration until they reload it.</summary>
-    public void Configure(params int[] nodes) => Configure(nodes, firstNodeVotes: 1);
+    public void RewriteConfiguration(params int[] nodes) => RewriteConfiguration(nodes, firstNodeVotes: 1);
 
-    /// <inheritdoc cref="Configure(int[])"/>
-    public void Configure(IEnumerable<int> nodes, int firstNodeVotes)
+    /// <inheritdoc cref="RewriteConfiguration(int[])"/>
+    public void RewriteConfiguration(IEnumerable<int> nodes, int firstNodeVotes)
     {
         var yaml = new StringBuilder(_configurationHeader);
         foreach (var node in nodes) yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, votes: {(node == 1 ? firstNodeVotes : 1)}, links: [\"{Address(node)}:{_port}\"] }}\n");
@@ -55,13 +55,13 @@ public sealed class LoopbackCluster : IAsyncDisposable
     }
 
     /// <summary>Starts sending messages through a node at a steady rate, until the returned load is stopped.</summary>
-    public RingLoad Load(int node, int perSecond) => new(Api(node), perSecond, sizeBytes: 100);
+    public RingLoadGenerator StartLoad(int node, int perSecond) => new(Api(node), perSecond, sizeBytes: 100);
 
     /// <summary>The temporary directory with the configuration, key, certificates, sockets and state directories.</summary>
     public string Folder { get; }
 
     /// <summary>The executable that <see cref="Start"/> runs: the daemon under test, or one from another build.</summary>
-    public string Program { get; init; } = DaemonProgram.Daemon;
+    public string DaemonExecutablePath { get; init; } = ExecutablesUnderTest.DaemonPath;
 
     /// <summary>Returns additional command-line arguments for the daemon of a given node.</summary>
     public Func<int, IReadOnlyList<string>> ExtraArguments { get; init; } = static _ => [];
@@ -69,7 +69,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>
     /// Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.
     /// </summary>
-    public UnexpectedErrors Errors { get; } = new();
+    public UnexpectedErrorCollector Errors { get; } = new();
 
     /// <summary>The TCP port for remote API clients.</summary>
     public int ApiPort => _port + 1;
@@ -78,10 +78,10 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public string Log => string.Join("\n", _daemons.Select((daemon, node) => daemon is null ? "" : $"--- n{node}\n{daemon.Log}"));
 
     /// <summary>Returns the path of a node's Unix socket.</summary>
-    public string Socket(int node) => Path.Combine(Folder, $"n{node}.sock");
+    public string GetSocketPath(int node) => Path.Combine(Folder, $"n{node}.sock");
 
     /// <summary>Returns the URI at which a node serves remote clients if <c>api.tcp</c> is configured.</summary>
-    public Uri Remote(int node) => new($"https://{Address(node)}:{ApiPort}");
+    public Uri GetRemoteApiUri(int node) => new($"https://{Address(node)}:{ApiPort}");
 
     /// <summary>Returns the running daemon of a node.</summary>
     /// <exception cref="InvalidOperationException">The node is not running.</exception>
@@ -93,11 +93,11 @@ public sealed class LoopbackCluster : IAsyncDisposable
         _authority = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(2));
         Directory.CreateDirectory(Path.Combine(Folder, "tls"));
         WritePrivate(Path.Combine("tls", "ca.pem"), _authority.CertificatePem);
-        Issue("node", CertificateUse.Node, [.. Enumerable.Range(1, _nodes).Select(Address)]);
+        IssueCertificate("node", CertificateUse.Node, [.. Enumerable.Range(1, _nodes).Select(Address)]);
     }
 
     /// <summary>Issues a client certificate with the given name.</summary>
-    public TlsFiles IssueClientCertificate(string name) => Issue(name, CertificateUse.Client, []);
+    public TlsFiles IssueClientCertificate(string name) => IssueCertificate(name, CertificateUse.Client, []);
 
     /// <summary>Starts a node's daemon without waiting for it to become ready.</summary>
     public void Start(int node)
@@ -105,8 +105,8 @@ public sealed class LoopbackCluster : IAsyncDisposable
         var state = Path.Combine(Folder, $"state{node}");
         Directory.CreateDirectory(state, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var daemon = _daemons[node] = DaemonProcess.StartProgram(
-            Program, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
-                "--socket", Socket(node), .. ExtraArguments(node)]);
+            DaemonExecutablePath, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
+                "--socket", GetSocketPath(node), .. ExtraArguments(node)]);
         lock (_runs) _runs.Add(daemon);
     }
 
@@ -134,7 +134,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         var running = Enumerable.Range(1, _nodes).Where(node => _daemons[node] is not null).ToArray();
         await Eventually.HoldsAsync($"one quorate view of {running.Length} nodes", FormationTimeout, async () =>
         {
-            var views = await Task.WhenAll(running.Select(StatusAsync));
+            var views = await Task.WhenAll(running.Select(GetStatusAsync));
             return views.All(status => status is { Quorate: true, View: { Transitional: false } view } && view.Id == views[0]?.View.Id && view.Members.Count == running.Length);
         }, () => Log);
     }
@@ -158,14 +158,14 @@ public sealed class LoopbackCluster : IAsyncDisposable
     }
 
     /// <summary>Returns a node's current status, or null if its daemon does not respond.</summary>
-    public Task<GetStatusResponse?> StatusAsync(int node) => Api(node).TryGetStatusAsync();
+    public Task<GetStatusResponse?> GetStatusAsync(int node) => Api(node).TryGetStatusAsync();
 
     /// <summary>Returns the current status of every node, with null for those that do not respond.</summary>
-    public Task<GetStatusResponse?[]> StatusesAsync() => Task.WhenAll(Enumerable.Range(1, _nodes).Select(StatusAsync));
+    public Task<GetStatusResponse?[]> GetAllStatusesAsync() => Task.WhenAll(Enumerable.Range(1, _nodes).Select(GetStatusAsync));
 
-    private NodeApi Api(int node) => _apis[node] ??= new NodeApi(Socket(node));
+    private NodeApiClient Api(int node) => _apis[node] ??= new NodeApiClient(GetSocketPath(node));
 
-    private TlsFiles Issue(string name, CertificateUse use, IReadOnlyList<string> alternativeNames)
+    private TlsFiles IssueCertificate(string name, CertificateUse use, IReadOnlyList<string> alternativeNames)
     {
         var authority = _authority ?? throw new InvalidOperationException($"call {nameof(CreateCertificates)} first");
         using var signer = X509Certificate2.CreateFromPem(authority.CertificatePem, authority.KeyPem);

@@ -12,22 +12,22 @@ public sealed class NamespaceCluster : IAsyncDisposable
 
     private readonly List<RingRecorder> _recorders = [];
 
-    private NamespaceCluster(ClusterPlan plan)
+    private NamespaceCluster(NamespaceClusterOptions plan)
     {
-        Plan = plan;
+        Options = plan;
         Folder = Directory.CreateTempSubdirectory("membership-e2e.").FullName;
-        Network = new VirtualNetwork(plan.Nodes, plan.Links, plan.ExternalHosts);
+        Network = new VirtualNetwork(plan.NodeCount, plan.LinkCount, plan.ExternalHostCount);
         WriteConfiguration(ConfigurationPath, plan);
-        Nodes = [.. Enumerable.Range(1, plan.Nodes).Select(id => new ClusterNode(this, id))];
+        Nodes = [.. Enumerable.Range(1, plan.NodeCount).Select(id => new ClusterNode(this, id))];
     }
 
     /// <summary>The options that the cluster was built with.</summary>
-    public ClusterPlan Plan { get; }
+    public NamespaceClusterOptions Options { get; }
 
     /// <summary>
     /// Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.
     /// </summary>
-    public UnexpectedErrors Errors { get; } = new();
+    public UnexpectedErrorCollector Errors { get; } = new();
 
     /// <summary>The virtual network that connects the nodes.</summary>
     public VirtualNetwork Network { get; }
@@ -45,12 +45,12 @@ public sealed class NamespaceCluster : IAsyncDisposable
     public string KeyPath => Path.Combine(Folder, "cluster.key");
 
     /// <summary>Creates the network and the files without starting any daemon.</summary>
-    public static NamespaceCluster Prepare(ClusterPlan? plan = null) => new(plan ?? new ClusterPlan());
+    public static NamespaceCluster CreateWithoutStarting(NamespaceClusterOptions? plan = null) => new(plan ?? new NamespaceClusterOptions());
 
     /// <summary>Creates the cluster, starts all daemons and waits until they are in the same view.</summary>
-    public static async Task<NamespaceCluster> StartAsync(ClusterPlan? plan = null)
+    public static async Task<NamespaceCluster> StartAsync(NamespaceClusterOptions? plan = null)
     {
-        var cluster = Prepare(plan);
+        var cluster = CreateWithoutStarting(plan);
         try
         {
             foreach (var node in cluster.Nodes) node.Start();
@@ -77,19 +77,19 @@ public sealed class NamespaceCluster : IAsyncDisposable
         View?[] views = [];
         await Eventually.HoldsAsync($"one view of nodes {string.Join(',', wanted)}", deadline, async () =>
         {
-            views = await Task.WhenAll(members.Select(node => node.ViewAsync()));
+            views = await Task.WhenAll(members.Select(node => node.GetCurrentViewAsync()));
             return views.All(view => view is not null && view.Id == views[0]?.Id && view.Members.Select(member => member.Node).SequenceEqual(wanted));
         }, () => Describe(members, views));
         return views[0] ?? throw new InvalidOperationException("the view is missing although the wait for it succeeded");
     }
 
     /// <summary>Starts recording the totally ordered event stream of each given node, beginning with its current view.</summary>
-    public Task<IReadOnlyList<RingRecorder>> RecordAsync(params IReadOnlyList<ClusterNode> nodes) => RecordAsync(viewsOnly: false, nodes);
+    public Task<IReadOnlyList<RingRecorder>> StartRecordingAsync(params IReadOnlyList<ClusterNode> nodes) => StartRecordingAsync(viewsOnly: false, nodes);
 
     /// <summary>Starts recording only the view changes of each given node, beginning with its current view.</summary>
-    public Task<IReadOnlyList<RingRecorder>> RecordViewsAsync(params IReadOnlyList<ClusterNode> nodes) => RecordAsync(viewsOnly: true, nodes);
+    public Task<IReadOnlyList<RingRecorder>> StartRecordingViewsAsync(params IReadOnlyList<ClusterNode> nodes) => StartRecordingAsync(viewsOnly: true, nodes);
 
-    private async Task<IReadOnlyList<RingRecorder>> RecordAsync(bool viewsOnly, IReadOnlyList<ClusterNode> nodes)
+    private async Task<IReadOnlyList<RingRecorder>> StartRecordingAsync(bool viewsOnly, IReadOnlyList<ClusterNode> nodes)
     {
         var recorders = nodes.Select(node => new RingRecorder(node, viewsOnly)).ToArray();
         _recorders.AddRange(recorders);
@@ -98,12 +98,12 @@ public sealed class NamespaceCluster : IAsyncDisposable
     }
 
     /// <summary>Returns the logs of all daemons, for test failure messages.</summary>
-    public string Logs()
+    public string FormatAllLogs()
     {
         var text = new StringBuilder();
         foreach (var node in Nodes)
-            for (var run = 0; run < node.Runs.Count; run++)
-                text.AppendLine($"---- {node.Name}, run {run + 1} ----").AppendLine(node.Runs[run].Log);
+            for (var run = 0; run < node.DaemonProcesses.Count; run++)
+                text.AppendLine($"---- {node.Name}, run {run + 1} ----").AppendLine(node.DaemonProcesses[run].Log);
         return text.ToString();
     }
 
@@ -115,8 +115,8 @@ public sealed class NamespaceCluster : IAsyncDisposable
         var problems = new List<Exception>();
         foreach (var recorder in _recorders) await TryAsync(recorder.DisposeAsync);
         if (Environment.GetEnvironmentVariable("MEMBERSHIP_E2E_LOGS") is { Length: > 0 } logs)
-            await TryAsync(async () => await File.AppendAllTextAsync(logs, Logs()));
-        if (Plan.HasResources)   // A keeper and its resources outlive the daemon by ten seconds.
+            await TryAsync(async () => await File.AppendAllTextAsync(logs, FormatAllLogs()));
+        if (Options.HasResources)   // A keeper and its resources outlive the daemon by ten seconds.
         {
             foreach (var node in Nodes) Try(() => Network.PowerOff(node.Id));
         }
@@ -152,17 +152,17 @@ public sealed class NamespaceCluster : IAsyncDisposable
         }
     }
 
-    private void WriteConfiguration(string path, ClusterPlan plan)
+    private void WriteConfiguration(string path, NamespaceClusterOptions plan)
     {
         var text = new StringBuilder($"cluster: {plan.ClusterName}\nkey_file: cluster.key\ntiming: {plan.Timing}\nquorum: {plan.Quorum}\nnodes:\n");
-        for (var id = 1; id <= plan.Nodes; id++)
+        for (var id = 1; id <= plan.NodeCount; id++)
         {
-            var links = Enumerable.Range(0, plan.Links).Select(link => $"\"{VirtualNetwork.Address(id, link)}:{plan.Port}\"");
+            var links = Enumerable.Range(0, plan.LinkCount).Select(link => $"\"{VirtualNetwork.Address(id, link)}:{plan.Port}\"");
             text.Append(null, $"  - {{ name: {plan.NodeNamePrefix}{id}, id: {id}, links: [{string.Join(", ", links)}] }}\n");
         }
 
         File.WriteAllText(path, text.Append(plan.ExtraConfiguration).ToString());
-        WriteKey(plan.Secret);
+        WriteKey(plan.ClusterKeyBytes);
     }
 
     /// <summary>Replaces the cluster key file and gives it mode 0600.</summary>
@@ -183,6 +183,6 @@ public sealed class NamespaceCluster : IAsyncDisposable
 
     private static string Describe(IReadOnlyList<ClusterNode> nodes, View?[] views) =>
         string.Join("; ", nodes.Select((node, i) => i >= views.Length || views[i] is not { } view
-            ? $"{node.Name} {(node.IsRunning ? "has no view" : "is not running")}, last log line: '{node.LastLine}'"
+            ? $"{node.Name} {(node.IsRunning ? "has no view" : "is not running")}, last log line: '{node.LastLogLine}'"
             : $"{node.Name} is in {view.Id} of {string.Join(',', view.Members.Select(member => member.Node))}"));
 }

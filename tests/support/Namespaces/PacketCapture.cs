@@ -43,7 +43,7 @@ public sealed class PacketCapture : IAsyncDisposable
     {
         if (!_tcpdump.HasExited)
         {
-            Native.Signal(_tcpdump.Id, Native.SignalTerminate);
+            LinuxSystemCalls.Signal(_tcpdump.Id, LinuxSystemCalls.SignalTerminate);
             await _tcpdump.WaitForExitAsync();
         }
 

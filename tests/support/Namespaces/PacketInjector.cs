@@ -25,7 +25,7 @@ public sealed class PacketInjector : IDisposable
     }
 
     /// <summary>The number of datagrams sent so far.</summary>
-    public long Sent { get; private set; }
+    public long SentDatagramCount { get; private set; }
 
     /// <summary>Sends one datagram.</summary>
     public void Send(IPEndPoint from, IPEndPoint to, ReadOnlySpan<byte> payload)
@@ -45,7 +45,7 @@ public sealed class PacketInjector : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(packet[24..], (ushort)(UdpHeaderBytes + payload.Length));
         payload.CopyTo(packet[(IpHeaderBytes + UdpHeaderBytes)..]);                  // The UDP checksum stays 0 (none), which IPv4 allows.
         _socket.SendTo(packet, SocketFlags.None, new IPEndPoint(to.Address, 0));
-        Sent++;
+        SentDatagramCount++;
     }
 
     /// <summary>Calls <paramref name="sendPacket"/> at a steady rate on a dedicated thread for the given duration. Returns the achieved calls per second.</summary>

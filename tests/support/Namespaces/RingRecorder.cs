@@ -62,13 +62,13 @@ public sealed class RingRecorder : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task ReadAsync(NodeApi api, bool viewsOnly)
+    private async Task ReadAsync(NodeApiClient api, bool viewsOnly)
     {
         string ring = "", incarnation = "", view = "";
         var incarnations = new Dictionary<uint, string>();
         try
         {
-            using var call = api.Ring.Subscribe(new SubscribeRequest { HeadersOnly = true, ViewsOnly = viewsOnly }, cancellationToken: _stop.Token);
+            using var call = api.MembershipRpc.Subscribe(new SubscribeRequest { HeadersOnly = true, ViewsOnly = viewsOnly }, cancellationToken: _stop.Token);
             while (await call.ResponseStream.MoveNext(_stop.Token))
             {
                 lock (_events)

@@ -10,7 +10,7 @@ namespace Membership.Namespaces;
 public sealed class VirtualNetwork : IDisposable
 {
     /// <summary>The directory in which iproute2 keeps named namespaces.</summary>
-    private const string NamedNamespaces = "/run/netns";
+    private const string NamedNamespaceDirectory = "/run/netns";
 
     private const string Prefix = "me2e";
     private const int MtuBytes = 1500;
@@ -34,8 +34,8 @@ public sealed class VirtualNetwork : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, FirstExternalHost - 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(links, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(links, LinksMax);
-        Nodes = nodes;
-        Links = links;
+        NodeCount = nodes;
+        LinkCount = links;
         _externalHosts = externalHosts;
         RemoveStaleNamespaces();
         try
@@ -53,41 +53,41 @@ public sealed class VirtualNetwork : IDisposable
     public static int FirstExternalHost => 201;
 
     /// <summary>Number of nodes.</summary>
-    public int Nodes { get; }
+    public int NodeCount { get; }
 
     /// <summary>Number of links per node.</summary>
-    public int Links { get; }
+    public int LinkCount { get; }
 
     /// <summary>Name of the namespace that holds the bridges (<c>br0</c> for the first link).</summary>
     public string BridgeNamespace => $"{_tag}b";
 
     /// <summary>Returns the name of a host's network namespace.</summary>
-    public string Namespace(int host) => $"{_tag}n{host}";
+    public string GetNamespaceName(int host) => $"{_tag}n{host}";
 
     /// <summary>Returns the IP address of a host on a link. Links are numbered from 0.</summary>
     public static IPAddress Address(int host, int link = 0) => new([10, 98, (byte)link, (byte)host]);
 
     /// <summary>Unplugs or reconnects a host's cables on all links.</summary>
-    public void SetCables(int host, bool plugged)
+    public void SetAllLinksPlugged(int host, bool plugged)
     {
-        for (var link = 0; link < Links; link++) SetCable(host, link, plugged);
+        for (var link = 0; link < LinkCount; link++) SetLinkPlugged(host, link, plugged);
     }
 
     /// <summary>Unplugs or reconnects one cable. Unplugging takes down the bridge port, so that the host loses its carrier.</summary>
-    public void SetCable(int host, int link, bool plugged) =>
-        Command.Run("ip", "-n", BridgeNamespace, "link", "set", $"v{host}l{link}", plugged ? "up" : "down");
+    public void SetLinkPlugged(int host, int link, bool plugged) =>
+        ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "set", $"v{host}l{link}", plugged ? "up" : "down");
 
     /// <summary>Simulates a power loss: unplugs the host's cables, then kills all its processes. In the reverse order, peers would see the connections close.</summary>
     public void PowerOff(int host)
     {
-        SetCables(host, plugged: false);
-        KillAllProcesses(Namespace(host));
+        SetAllLinksPlugged(host, plugged: false);
+        KillAllProcesses(GetNamespaceName(host));
     }
 
     /// <summary>Creates a one-way partition: on all links, <paramref name="host"/> drops the packets that come from <paramref name="source"/>.</summary>
     public void DropPacketsFrom(int host, int source)
     {
-        for (var link = 0; link < Links; link++) AddInputRule(host, $"ip saddr {Address(source, link)} drop");
+        for (var link = 0; link < LinkCount; link++) AddInputRule(host, $"ip saddr {Address(source, link)} drop");
     }
 
     /// <summary>Blocks all traffic between two hosts, in both directions and on all links.</summary>
@@ -103,7 +103,7 @@ public sealed class VirtualNetwork : IDisposable
         var cuts = partitions.SelectMany((part, index) => part.Select(host => (Host: host, Others: partitions.Where((_, other) => other != index).SelectMany(other => other).ToArray())));
         Task.WaitAll([.. cuts.Where(cut => cut.Others.Length > 0).Select(cut => Task.Run(() =>
         {
-            var sources = Enumerable.Range(0, Links).SelectMany(link => cut.Others.Select(other => Address(other, link)));
+            var sources = Enumerable.Range(0, LinkCount).SelectMany(link => cut.Others.Select(other => Address(other, link)));
             AddInputRule(cut.Host, $"ip saddr {{ {string.Join(", ", sources)} }} drop");
         }))]);
     }
@@ -118,33 +118,33 @@ public sealed class VirtualNetwork : IDisposable
     /// <summary>Duplicates a percentage of the UDP packets that a host sends on a link.</summary>
     public void AddDuplication(int host, int link, int percent)
     {
-        Nft(host, $"add table netdev faults; add chain netdev faults out{link} {{ type filter hook egress device \"l{link}\" priority 0; }}; "
+        RunNft(host, $"add table netdev faults; add chain netdev faults out{link} {{ type filter hook egress device \"l{link}\" priority 0; }}; "
             + $"add rule netdev faults out{link} ip protocol udp numgen random mod 100 < {percent} dup to \"l{link}\"");
     }
 
     /// <summary>Removes all rules that <see cref="DropPacketsFrom"/>, <see cref="AddPacketLoss"/>, <see cref="AddCorruption"/> and <see cref="AddDuplication"/> added to a host.</summary>
-    public void RemoveRules(int host)
+    public void RemoveFaultRules(int host)
     {
         foreach (var family in new[] { "inet", "netdev" })
         {
-            Nft(host, $"add table {family} faults; delete table {family} faults");
+            RunNft(host, $"add table {family} faults; delete table {family} faults");
         }
     }
 
     /// <summary>Removes the fault rules of all nodes and reconnects all cables.</summary>
     public void Heal()
     {
-        for (var host = 1; host <= Nodes; host++)
+        for (var host = 1; host <= NodeCount; host++)
         {
-            RemoveRules(host);
-            SetCables(host, plugged: true);
+            RemoveFaultRules(host);
+            SetAllLinksPlugged(host, plugged: true);
         }
     }
 
     /// <summary>Returns the packet and byte counters of a host's interface on one link.</summary>
     public (long ReceivedPackets, long SentPackets, long ReceivedBytes, long SentBytes) GetTraffic(int host, int link)
     {
-        var fields = Command.Run("ip", "netns", "exec", Namespace(host), "cat", "/proc/net/dev").Split('\n')
+        var fields = ExternalCommand.Run("ip", "netns", "exec", GetNamespaceName(host), "cat", "/proc/net/dev").Split('\n')
             .Single(line => line.TrimStart().StartsWith($"l{link}:", StringComparison.Ordinal))
             .Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries)[1..]
             .Select(field => long.Parse(field, CultureInfo.InvariantCulture)).ToArray();
@@ -168,8 +168,8 @@ public sealed class VirtualNetwork : IDisposable
         {
             try
             {
-                using var network = File.OpenHandle(Path.Combine(NamedNamespaces, Namespace(host)));
-                Native.EnterNetworkNamespace(network);
+                using var network = File.OpenHandle(Path.Combine(NamedNamespaceDirectory, GetNamespaceName(host)));
+                LinuxSystemCalls.EnterNetworkNamespace(network);
                 action();
             }
             catch (Exception e)
@@ -179,11 +179,11 @@ public sealed class VirtualNetwork : IDisposable
         });
         thread.Start();
         thread.Join();
-        if (failure is not null) throw new InvalidOperationException($"action failed in namespace {Namespace(host)}: {failure.Message}", failure);
+        if (failure is not null) throw new InvalidOperationException($"action failed in namespace {GetNamespaceName(host)}: {failure.Message}", failure);
     }
 
     /// <summary>Returns true if the IPv4 address is configured on the host.</summary>
-    public bool HasAddress(int host, string address) => Command.Run("ip", "-n", Namespace(host), "address").Contains($" {address}/", StringComparison.Ordinal);
+    public bool HasAddress(int host, string address) => ExternalCommand.Run("ip", "-n", GetNamespaceName(host), "address").Contains($" {address}/", StringComparison.Ordinal);
 
     /// <summary>Removes the namespaces.</summary>
     /// <exception cref="InvalidOperationException">A namespace still contains a process or could not be removed.</exception>
@@ -194,7 +194,7 @@ public sealed class VirtualNetwork : IDisposable
         {
             var processes = ListProcesses(name);
             if (processes.Length > 0) problems.Add($"processes {string.Join(' ', processes)} are still in {name}");
-            Command.Execute("ip", "netns", "delete", name);
+            ExternalCommand.Execute("ip", "netns", "delete", name);
         }
 
         _namespaces.Clear();
@@ -205,57 +205,57 @@ public sealed class VirtualNetwork : IDisposable
     private void Build()
     {
         AddNamespace(BridgeNamespace);
-        Command.Run("ip", "netns", "exec", BridgeNamespace, "sh", "-c",
+        ExternalCommand.Run("ip", "netns", "exec", BridgeNamespace, "sh", "-c",
             "for f in /proc/sys/net/bridge/bridge-nf-call-*; do if [ -e \"$f\" ]; then echo 0 > \"$f\"; fi; done");
-        for (var link = 0; link < Links; link++)
+        for (var link = 0; link < LinkCount; link++)
         {
-            Command.Run("ip", "-n", BridgeNamespace, "link", "add", $"br{link}", "type", "bridge", "stp_state", "0", "forward_delay", "0", "mcast_snooping", "0");
-            Command.Run("ip", "-n", BridgeNamespace, "link", "set", $"br{link}", "mtu", $"{MtuBytes}", "up");
+            ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "add", $"br{link}", "type", "bridge", "stp_state", "0", "forward_delay", "0", "mcast_snooping", "0");
+            ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "set", $"br{link}", "mtu", $"{MtuBytes}", "up");
         }
 
-        foreach (var host in Enumerable.Range(1, Nodes).Concat(Enumerable.Range(FirstExternalHost, _externalHosts))) AddHost(host);
+        foreach (var host in Enumerable.Range(1, NodeCount).Concat(Enumerable.Range(FirstExternalHost, _externalHosts))) AddHost(host);
     }
 
     private void AddHost(int host)
     {
-        var name = Namespace(host);
+        var name = GetNamespaceName(host);
         AddNamespace(name);
-        Command.Run("ip", "-n", name, "link", "set", "lo", "up");
-        for (var link = 0; link < Links; link++)
+        ExternalCommand.Run("ip", "-n", name, "link", "set", "lo", "up");
+        for (var link = 0; link < LinkCount; link++)
         {
-            Command.Run("ip", "link", "add", $"l{link}", "netns", name, "mtu", $"{MtuBytes}", "type", "veth",
+            ExternalCommand.Run("ip", "link", "add", $"l{link}", "netns", name, "mtu", $"{MtuBytes}", "type", "veth",
                 "peer", "name", $"v{host}l{link}", "netns", BridgeNamespace, "mtu", $"{MtuBytes}");
-            Command.Run("ip", "-n", BridgeNamespace, "link", "set", $"v{host}l{link}", "master", $"br{link}", "up");
-            Command.Run("ip", "-n", name, "address", "add", $"{Address(host, link)}/24", "broadcast", "+", "dev", $"l{link}");
-            Command.Run("ip", "-n", name, "link", "set", $"l{link}", "up");
+            ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "set", $"v{host}l{link}", "master", $"br{link}", "up");
+            ExternalCommand.Run("ip", "-n", name, "address", "add", $"{Address(host, link)}/24", "broadcast", "+", "dev", $"l{link}");
+            ExternalCommand.Run("ip", "-n", name, "link", "set", $"l{link}", "up");
         }
     }
 
     private void AddNamespace(string name)
     {
-        Command.Run("ip", "netns", "add", name);
+        ExternalCommand.Run("ip", "netns", "add", name);
         _namespaces.Add(name);
     }
 
     private void AddInputRule(int host, string rule) => AddRule(host, "in", "type filter hook input priority -200;", rule);
 
     private void AddRule(int host, string chain, string hook, string rule) =>
-        Nft(host, $"add table inet faults; add chain inet faults {chain} {{ {hook} }}; add rule inet faults {chain} {rule}");
+        RunNft(host, $"add table inet faults; add chain inet faults {chain} {{ {hook} }}; add rule inet faults {chain} {rule}");
 
-    private void Nft(int host, string commands) => Command.Run("ip", "netns", "exec", Namespace(host), "nft", commands);
+    private void RunNft(int host, string commands) => ExternalCommand.Run("ip", "netns", "exec", GetNamespaceName(host), "nft", commands);
 
-    private static string[] ListProcesses(string name) => Command.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] ListProcesses(string name) => ExternalCommand.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     // Repeats until the namespace is empty, because a process may fork just before it is killed.
     private static void KillAllProcesses(string name)
     {
         var began = Stopwatch.GetTimestamp();
         while (ListProcesses(name) is { Length: > 0 } processes && Stopwatch.GetElapsedTime(began) < KillTimeout)
-            foreach (var process in processes) Native.Signal(int.Parse(process, CultureInfo.InvariantCulture), Native.SignalKill);
+            foreach (var process in processes) LinuxSystemCalls.Signal(int.Parse(process, CultureInfo.InvariantCulture), LinuxSystemCalls.SignalKill);
     }
 
-    private static IEnumerable<string> ListNamespaces() => Directory.Exists(NamedNamespaces)
-        ? Directory.EnumerateFiles(NamedNamespaces).Select(path => Path.GetFileName(path))
+    private static IEnumerable<string> ListNamespaces() => Directory.Exists(NamedNamespaceDirectory)
+        ? Directory.EnumerateFiles(NamedNamespaceDirectory).Select(path => Path.GetFileName(path))
         : [];
 
     /// <summary>Removes the namespaces that a killed test run left behind. They are recognized by a process id that no longer exists.</summary>
@@ -266,7 +266,7 @@ public sealed class VirtualNetwork : IDisposable
             var digits = name[Prefix.Length..].TakeWhile(char.IsAsciiDigit).ToArray();
             if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) || Directory.Exists($"/proc/{pid}")) continue;
             KillAllProcesses(name);
-            Command.Execute("ip", "netns", "delete", name);
+            ExternalCommand.Execute("ip", "netns", "delete", name);
         }
     }
 }

@@ -24,12 +24,12 @@ public enum ScheduledEventKind : byte
     /// <summary>A step of the fault plan ends.</summary>
     StepEnd,
 
-    /// <summary>A callback scheduled with <see cref="World.ScheduleAt"/> runs.</summary>
+    /// <summary>A callback scheduled with <see cref="SimulatedCluster.ScheduleAt"/> runs.</summary>
     Call,
 }
 
 /// <summary>A simulation event scheduled for a virtual time. The meaning of <c>Node</c>, <c>Argument</c> and <c>Generation</c> depends on the event's kind.</summary>
-public readonly record struct ScheduledEvent(long At, ulong TieBreaker, ScheduledEventKind Kind, int Node, int Generation, long Argument, Datagram? Datagram);
+public readonly record struct ScheduledEvent(long At, ulong TieBreaker, ScheduledEventKind Kind, int Node, int Generation, long Argument, SimulatedDatagram? Datagram);
 
 /// <summary>Holds the pending simulation events. The simulator takes them in time order; schedule exploration chooses among them.</summary>
 public interface IEventScheduler
@@ -37,7 +37,7 @@ public interface IEventScheduler
     int Count { get; }
 
     /// <summary>The time of the earliest pending event. Valid only if <see cref="Count"/> is not 0.</summary>
-    long NextAt { get; }
+    long NextEventTime { get; }
 
     void Push(in ScheduledEvent due);
 
@@ -52,7 +52,7 @@ public sealed class EventQueue : IEventScheduler
 
     public int Count { get; private set; }
 
-    public long NextAt => _heap[0].At;
+    public long NextEventTime => _heap[0].At;
 
     public void Push(in ScheduledEvent due)
     {

@@ -6,13 +6,13 @@ namespace Membership.Virtual;
 internal interface ISimulatedLockClient
 {
     /// <summary>The number of locks that this client has held.</summary>
-    int Grants { get; }
+    int GrantCount { get; }
 
     /// <summary>Returns the mode in which the client may currently use the named lock, or null if it may not use the lock.</summary>
     LockMode? GetHeldMode(string name);
 
     /// <summary>Returns true if the given session of the given daemon run belongs to this client.</summary>
-    bool OwnsSession(Host daemon, uint session, int generation);
+    bool OwnsSession(SimulatedHost daemon, uint session, int generation);
 
     /// <summary>Handles a lock event from the client's daemon.</summary>
     void HandleEvent(LockEvent lockEvent);

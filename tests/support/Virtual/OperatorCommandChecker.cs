@@ -5,7 +5,7 @@ namespace Membership.Virtual;
 
 /// <summary>Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).</summary>
 /// <param name="world">The simulation that provides the clock.</param>
-internal sealed class OperatorCommandChecker(World world)
+internal sealed class OperatorCommandChecker(SimulatedCluster world)
 {
     /// <summary>How long after a daemon ends, in nanoseconds, the other nodes may still order a command that it submitted.</summary>
     private const long LateOrderingWindow = 10_000_000_000;
@@ -13,7 +13,7 @@ internal sealed class OperatorCommandChecker(World world)
     private readonly List<Command> _commands = [];
 
     /// <summary>An operator command to stop or start a resource.</summary>
-    private sealed record Command(Host Host, int Generation, ulong Number, string Resource, bool IsStopped, long SubmittedAt)
+    private sealed record Command(SimulatedHost Host, int Generation, ulong Number, string Resource, bool IsStopped, long SubmittedAt)
     {
         public long SettledAt { get; set; } = long.MaxValue;
 
@@ -21,25 +21,25 @@ internal sealed class OperatorCommandChecker(World world)
         public ulong Era { get; set; }
     }
 
-    public void OnSubmitted(Host host, Operation operation, ulong number)
+    public void OnSubmitted(SimulatedHost host, Operation operation, ulong number)
     {
         if (operation is Operation.Act { Action: ResourceAction.Stop or ResourceAction.Start } act)
-            _commands.Add(new Command(host, host.Generation, number, act.Name, act.Action == ResourceAction.Stop, world.Now));
+            _commands.Add(new Command(host, host.DaemonGeneration, number, act.Name, act.Action == ResourceAction.Stop, world.Now));
     }
 
-    public void OnAcknowledged(Host host, ulong number, LogPosition position)
+    public void OnAcknowledged(SimulatedHost host, ulong number, LogPosition position)
     {
-        if (_commands.Find(command => command.Host == host && command.Generation == host.Generation && command.Number == number) is { } done) (done.SettledAt, done.Era) = (world.Now, position.Era);
+        if (_commands.Find(command => command.Host == host && command.Generation == host.DaemonGeneration && command.Number == number) is { } done) (done.SettledAt, done.Era) = (world.Now, position.Era);
     }
 
     /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>
-    public void OnDaemonEnded(Host host)
+    public void OnDaemonEnded(SimulatedHost host)
     {
         foreach (var command in _commands.Where(command => command.Host == host && command.SettledAt == long.MaxValue)) command.SettledAt = world.Now + LateOrderingWindow;
     }
 
     /// <summary>Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views, unless a later or concurrent command may have overridden them.</summary>
-    public void Check(Host host, FailoverState state)
+    public void CheckCommandsAreDurable(SimulatedHost host, FailoverState state)
     {
         foreach (var resource in state.Resources)
         {

@@ -22,5 +22,5 @@ public sealed class SeededRandom(ulong seed)
     public bool Chance(double probability) => probability > 0 && NextDouble() < probability;
 
     /// <summary>Returns a random value between the bounds, distributed uniformly on a logarithmic scale.</summary>
-    public double LogBetween(double low, double high) => low * Math.Pow(high / low, NextDouble());
+    public double NextLogUniform(double low, double high) => low * Math.Pow(high / low, NextDouble());
 }

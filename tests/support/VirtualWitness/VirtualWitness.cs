@@ -12,23 +12,23 @@ namespace Membership.Virtual.Witness;
 public sealed class VirtualWitness
 {
     private const long Latency = 2_000_000;
-    private static readonly TimeSpan Lease = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2.2);
 
-    private readonly World _world;
+    private readonly SimulatedCluster _world;
     private readonly ClientState[] _clients;
-    private WitnessCluster _arbiter;
-    private GrantRecord? _disk;
-    private ulong _sessions;
+    private WitnessClusterState _arbiter;
+    private PersistedWitnessGrant? _persistedGrant;
+    private ulong _sessionCount;
 
     /// <summary>Creates a witness that is past its startup wait. Every running node opens a session with it.</summary>
     /// <param name="world">The simulated cluster, in which each node has one vote.</param>
     /// <param name="algorithm">The algorithm by which the witness chooses a partition.</param>
     /// <param name="votes">The number of votes that the witness grants.</param>
-    public VirtualWitness(World world, WitnessAlgorithm algorithm, ulong votes)
+    public VirtualWitness(SimulatedCluster world, WitnessAlgorithm algorithm, ulong votes)
     {
         _world = world;
-        _arbiter = new WitnessCluster(Now + TimeSpan.FromMinutes(-1), null);
+        _arbiter = new WitnessClusterState(Now + TimeSpan.FromMinutes(-1), null);
         var voters = world.Hosts.ToDictionary(host => host.Id.Value, _ => 1UL);
         _clients = [.. world.Hosts.Select(host => new ClientState(host, algorithm, votes, voters))];
         foreach (var client in _clients) Tick(client);
@@ -39,36 +39,36 @@ public sealed class VirtualWitness
     /// <summary>Sets whether a node can reach the witness.</summary>
     public void SetReachable(int position, bool canReach)
     {
-        _clients[position].CanReach = canReach;
+        _clients[position].CanReachWitness = canReach;
         if (!canReach) DropSession(_clients[position]);
     }
 
     public void RestoreAllConnectivity()
     {
-        foreach (var client in _clients) client.CanReach = true;
+        foreach (var client in _clients) client.CanReachWitness = true;
     }
 
     /// <summary>Crashes and restarts the witness, with its persisted grant or with a new, empty disk.</summary>
     public void Restart(bool hasDisk = true)
     {
         foreach (var client in _clients) DropSession(client);
-        if (!hasDisk) _disk = null;
-        _arbiter = new WitnessCluster(Now, _disk);
+        if (!hasDisk) _persistedGrant = null;
+        _arbiter = new WitnessClusterState(Now, _persistedGrant);
     }
 
     /// <summary>Stalls a node's witness client, as if it were waiting for a disk. Meanwhile it receives nothing, sends nothing and expires no lease.</summary>
-    public void Hang(int position, long duration) => _clients[position].HangsUntil = Math.Max(_clients[position].HangsUntil, _world.Now + duration);
+    public void StallClient(int position, long duration) => _clients[position].StalledUntil = Math.Max(_clients[position].StalledUntil, _world.Now + duration);
 
     /// <summary>Resumes all stalled witness clients.</summary>
-    public void EndHangs()
+    public void ResumeStalledClients()
     {
-        foreach (var client in _clients) client.HangsUntil = 0;
+        foreach (var client in _clients) client.StalledUntil = 0;
     }
 
     /// <summary>Runs a witness client's periodic work: observes the view, expires the lease, drops a silent session and sends a due report.</summary>
     private void Tick(ClientState client)
     {
-        if (_world.Now >= client.HangsUntil) RunClient(client);
+        if (_world.Now >= client.StalledUntil) RunClient(client);
         _world.ScheduleAt(_world.Now + (long)WitnessClient.TickInterval.TotalNanoseconds, () => Tick(client));
     }
 
@@ -81,26 +81,26 @@ public sealed class VirtualWitness
             client.Generation = -1;
             return;
         }
-        if (client.Generation != host.Generation) client.Start(host.Generation);
+        if (client.Generation != host.DaemonGeneration) client.Start(host.DaemonGeneration);
         var lease = client.Lease!; // not null: the client has been started
-        if (host.View is { } view && lease.Observe(new ViewObservation(view, client.WasQuorate, node.Quorum) { Era = host.Era, VotingNumber = GetVotingNumber(host) })) client.HasNotified = false;
+        if (host.LastRegularView is { } view && lease.RecordObservation(new ViewObservation(view, client.WasQuorate, node.Quorum) { Era = host.HighestTableEra, VotingConfigurationNumber = GetVotingNumber(host) })) client.HasNotified = false;
         client.WasQuorate = node.Quorum.IsQuorate;
-        lease.Expire(Now + WitnessClient.TickInterval);
-        if (client.Session is not null && lease.IsSilent(Now)) DropSession(client);
-        if (client.Session is null && client.CanReach) Connect(client, lease);
-        if (client.Session is { } session && lease.NextReport(Now) is { } report) Send(client, () => OnReport(client, session, report));
+        lease.DropGrantIfExpired(Now + WitnessClient.TickInterval);
+        if (client.Session is not null && lease.IsWitnessUnresponsive(Now)) DropSession(client);
+        if (client.Session is null && client.CanReachWitness) Connect(client, lease);
+        if (client.Session is { } session && lease.TakeDueReport(Now) is { } report) Send(client, () => OnReport(client, session, report));
         NotifyNode(client, lease);
     }
 
     /// <summary>Returns the newest voting configuration number on a host's disk.</summary>
-    private static ulong GetVotingNumber(Host host) => host.QuorumOnDisk is { } record ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number)) : 0;
+    private static ulong GetVotingNumber(SimulatedHost host) => host.QuorumRecordOnDisk is { } record ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number)) : 0;
 
     private void NotifyNode(ClientState client, WitnessLease lease)
     {
         NotifyResponse(client, lease);
-        if (lease.VotingNumber == 0 || client.NotifiedVotingNumber == (lease.Ring, lease.VotingNumber)) return;
-        client.NotifiedVotingNumber = (lease.Ring, lease.VotingNumber);   // quorum forgets the number at each view change
-        client.Host.DeliverWitnessVotingNumber(lease.VotingNumber);
+        if (lease.VotingConfigurationNumber == 0 || client.NotifiedVotingNumber == (lease.Ring, lease.VotingConfigurationNumber)) return;
+        client.NotifiedVotingNumber = (lease.Ring, lease.VotingConfigurationNumber);   // quorum forgets the number at each view change
+        client.Host.DeliverWitnessVotingNumber(lease.VotingConfigurationNumber);
     }
 
     /// <summary>Passes the witness response to the node when it changes, and after each renewal, because the node expires a grant on its own clock.</summary>
@@ -108,16 +108,16 @@ public sealed class VirtualWitness
     {
         if (client.HasNotified && client.NotifiedResponse == (lease.CurrentResponse, lease.ExpiresAt)) return;
         (client.HasNotified, client.NotifiedResponse) = (true, (lease.CurrentResponse, lease.ExpiresAt));
-        client.Host.DeliverWitnessResponse(lease.CurrentResponse is { IsGranted: true } granted ? granted with { Until = client.Host.LocalTime + (lease.ExpiresAt - Now) } : lease.CurrentResponse);
+        client.Host.DeliverWitnessResponse(lease.CurrentResponse is { IsGranted: true } granted ? granted with { ExpiresAt = client.Host.LocalTime + (lease.ExpiresAt - Now) } : lease.CurrentResponse);
     }
 
     private void Connect(ClientState client, WitnessLease lease)
     {
-        var session = ++_sessions;
+        var session = ++_sessionCount;
         var hello = client.Hello!; // not null: the client has been started
         client.Session = session;
         lease.BeginSession(Now);
-        Send(client, () => _arbiter.Connect(Now, session, hello));
+        Send(client, () => _arbiter.OpenSession(Now, session, hello));
     }
 
     private void DropSession(ClientState client)
@@ -125,41 +125,41 @@ public sealed class VirtualWitness
         if (client.Session is not { } session) return;
         client.Session = null;
         client.Lease?.EndSession();
-        _world.ScheduleAt(_world.Now + Latency, () => _arbiter.Disconnect(session));
+        _world.ScheduleAt(_world.Now + Latency, () => _arbiter.CloseSession(session));
     }
 
     private void Send(ClientState client, Action deliver)
     {
         var session = client.Session;
         client.LastArrivalAt = Math.Max(client.LastArrivalAt + 1, _world.Now + Latency);
-        _world.ScheduleAt(client.LastArrivalAt, () => { if (client.CanReach && client.Session == session) deliver(); });
+        _world.ScheduleAt(client.LastArrivalAt, () => { if (client.CanReachWitness && client.Session == session) deliver(); });
     }
 
     private void OnReport(ClientState client, ulong session, WitnessReport report)
     {
-        if (WitnessCodec.FromProto(report, client.Hello!, out _) is { } read && _arbiter.Report(Now, session, report.Number, read, report.GrantEpoch) is not null) _arbiter.Disconnect(session); // not null: the client has been started
-        Evaluate();
+        if (WitnessCodec.FromProto(report, client.Hello!, out _) is { } read && _arbiter.RecordNodeReport(Now, session, report.Number, read, report.GrantEpoch) is not null) _arbiter.CloseSession(session); // not null: the client has been started
+        RunArbitration();
     }
 
-    private void Evaluate()
+    private void RunArbitration()
     {
         var responses = _arbiter.Evaluate(Now, out var record);
-        if (record is not null) _disk = record;
+        if (record is not null) _persistedGrant = record;
         foreach (var response in responses)
         {
             if (Array.Find(_clients, client => client.Session == response.Session) is not { } client) continue;
             var wire = WitnessCodec.ToProto(response);
             Send(client, () => HandleResponse(client, response.Session, wire));
         }
-        if (_arbiter.NextDeadline is var next && next != Instant.Never) _world.ScheduleAt(_world.Now + Math.Max(Latency, (next - Now).Ticks * 100), () => { if (_arbiter.NextDeadline <= Now) Evaluate(); });
+        if (_arbiter.NextDeadline is var next && next != Instant.Never) _world.ScheduleAt(_world.Now + Math.Max(Latency, (next - Now).Ticks * 100), () => { if (_arbiter.NextDeadline <= Now) RunArbitration(); });
     }
 
     private void HandleResponse(ClientState client, ulong session, V1.WitnessAnswer response)
     {
         if (client.Lease is not { } lease || client.Host.Node is null || client.Session != session) return;
-        if (_world.Now < client.HangsUntil)
+        if (_world.Now < client.StalledUntil)
         {
-            _world.ScheduleAt(client.HangsUntil, () => HandleResponse(client, session, response));
+            _world.ScheduleAt(client.StalledUntil, () => HandleResponse(client, session, response));
             return;
         }
 
@@ -168,18 +168,18 @@ public sealed class VirtualWitness
     }
 
     /// <summary>The state of one node's witness client.</summary>
-    private sealed class ClientState(Host host, WitnessAlgorithm algorithm, ulong votes, IReadOnlyDictionary<ushort, ulong> voters)
+    private sealed class ClientState(SimulatedHost host, WitnessAlgorithm algorithm, ulong votes, IReadOnlyDictionary<ushort, ulong> voters)
     {
-        public Host Host { get; } = host;
+        public SimulatedHost Host { get; } = host;
 
-        public bool CanReach { get; set; } = true;
+        public bool CanReachWitness { get; set; } = true;
 
         /// <summary>The time until which the client is stalled.</summary>
-        public long HangsUntil { get; set; }
+        public long StalledUntil { get; set; }
 
         public int Generation { get; set; } = -1;
 
-        public SessionHello? Hello { get; private set; }
+        public WitnessSessionHello? Hello { get; private set; }
 
         public WitnessLease? Lease { get; private set; }
 
@@ -198,7 +198,7 @@ public sealed class VirtualWitness
         public void Start(int generation)
         {
             Generation = generation;
-            Hello = new SessionHello(Host.Id, Host.IncarnationId.Short, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.Lease, SettleTime) { ReportsVotingNumber = true };
+            Hello = new WitnessSessionHello(Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.LeaseDuration, SettleTime) { ReportsVotingNumber = true };
             Lease = new WitnessLease(Hello, voters);
             (Session, WasQuorate, HasNotified, NotifiedResponse, NotifiedVotingNumber) = (null, false, false, default, default);
         }

@@ -9,7 +9,7 @@ namespace Membership.WatchedKeeper;
 /// <summary>
 /// A fake watchdog device backed by a file. The first line holds the driver name, the minimum timeout in seconds and the optional flags <c>alarm</c>, <c>stops-on-close</c> and <c>endless</c>.
 /// With the flag <c>pretimeout</c>, the watchdog fires 9 s early until the line <c>no-pretimeout</c> is written. With <c>fixed-pretimeout</c>, it always fires early.
-/// Each operation appends a line: <c>time SECONDS</c>, <c>fed NANOSECONDS</c> (on the clock of <see cref="LeasePage.Now"/>) or <c>disarmed</c>.
+/// Each operation appends a line: <c>time SECONDS</c>, <c>fed NANOSECONDS</c> (on the clock of <see cref="LeasePage.MonotonicNowNs"/>) or <c>disarmed</c>.
 /// </summary>
 internal sealed class FileWatchdog : IWatchdog
 {
@@ -42,7 +42,7 @@ internal sealed class FileWatchdog : IWatchdog
 
     public bool TrySetTimeout(TimeSpan timeout) => timeout.TotalSeconds >= _minTimeoutSeconds && Write(string.Create(CultureInfo.InvariantCulture, $"time {timeout.TotalSeconds}"));
 
-    public bool Feed() => Write(string.Create(CultureInfo.InvariantCulture, $"fed {LeasePage.Now}"));
+    public bool Feed() => Write(string.Create(CultureInfo.InvariantCulture, $"fed {LeasePage.MonotonicNowNs}"));
 
     public void Disarm()
     {

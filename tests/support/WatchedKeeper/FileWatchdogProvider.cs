@@ -8,13 +8,13 @@ namespace Membership.WatchedKeeper;
 /// <summary>Provides fake watchdogs that never reset the host. Each is a file that describes the driver and logs all operations (see <see cref="FileWatchdog"/>).</summary>
 internal sealed partial class FileWatchdogProvider : IWatchdogProvider
 {
-    private const int Append = 0x400;
+    private const int OpenAppendFlag = 0x400;
     private const int SetLockNonBlocking = 37;   // F_OFD_SETLK: the lock belongs to the open file description, not to a process.
 
     /// <summary>Opens the watchdog file exclusively. Like a real device, it can be open only once across all processes.</summary>
     public unsafe IWatchdog Open(string path)
     {
-        var descriptor = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.CloseOnExec | Append, 0);
+        var descriptor = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.CloseOnExec | OpenAppendFlag, 0);
         if (descriptor < 0) throw new ResourceException($"{path} cannot be opened: {Libc.Describe(Libc.Errno)}");
         var wholeFileLock = new FileLock { Type = 1 };
         if (Fcntl(descriptor, SetLockNonBlocking, &wholeFileLock) == 0) return new FileWatchdog(descriptor);

@@ -28,10 +28,10 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     }
 
     /// <summary>Creates the network and the files without starting any daemon.</summary>
-    protected void Prepare(ClusterPlan? plan = null) => _cluster = NamespaceCluster.Prepare(plan);
+    protected void Prepare(NamespaceClusterOptions? plan = null) => _cluster = NamespaceCluster.CreateWithoutStarting(plan);
 
     /// <summary>Starts all daemons, waits until they are in the same view and returns that view.</summary>
-    protected async Task<View> StartAsync(ClusterPlan? plan = null)
+    protected async Task<View> StartAsync(NamespaceClusterOptions? plan = null)
     {
         Prepare(plan);
         foreach (var node in Cluster.Nodes) node.Start();
@@ -51,7 +51,7 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     {
         BeforeClusterDisposal();
         if (_cluster is null) return;
-        Output.WriteLine(_cluster.Logs());
+        Output.WriteLine(_cluster.FormatAllLogs());
         await _cluster.DisposeAsync();
     }
 }

@@ -15,12 +15,12 @@ public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(8);
     private const int Repetitions = 3;
-    private const int QueuedMessages = 10_000;
+    private const int QueuedMessageCount = 10_000;
 
     [RootFact]
     public async Task Killed_daemon_is_removed_from_the_view_and_rejoins_after_a_restart()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
         for (var i = 0; i < Repetitions; i++)
         {
             Node(3).Daemon.Kill();
@@ -49,13 +49,13 @@ public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task Immediately_restarted_daemon_rejoins_as_a_new_incarnation()
     {
         var before = await StartAsync();
-        var recorders = await Cluster.RecordAsync(NodesOf(1, 2));
+        var recorders = await Cluster.StartRecordingAsync(NodesOf(1, 2));
 
         Node(3).Daemon.Kill();
         await Node(3).Daemon.WaitForExitAsync(DetectionTimeout);
         Node(3).Start();
         await Eventually.HoldsAsync("a view with the new incarnation", RestartTimeout, async () =>
-            await Node(1).ViewAsync() is { } view && view.Members.Any(member => member.Node == 3 && member.Boot != IncarnationOf(before, 3)));
+            await Node(1).GetCurrentViewAsync() is { } view && view.Members.Any(member => member.Node == 3 && member.Boot != IncarnationOf(before, 3)));
         var after = await Cluster.WaitForViewAsync(RestartTimeout);
 
         Assert.NotEqual(IncarnationOf(before, 3), IncarnationOf(after, 3));
@@ -81,9 +81,9 @@ public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task Shutdown_with_ten_thousand_messages_in_flight_loses_no_accepted_message()
     {
         await StartAsync();
-        var survivors = await Cluster.RecordAsync(NodesOf(1, 2));
+        var survivors = await Cluster.StartRecordingAsync(NodesOf(1, 2));
 
-        var sending = Node(3).Api.TrySendAsync([.. Enumerable.Range(0, QueuedMessages).Select(number => Encoding.ASCII.GetBytes($"{number,64}"))]);
+        var sending = Node(3).Api.TrySendAsync([.. Enumerable.Range(0, QueuedMessageCount).Select(number => Encoding.ASCII.GetBytes($"{number,64}"))]);
         await Eventually.HoldsAsync("the first messages", DetectionTimeout, () => survivors[0].MessageCount > 0);
         Node(3).Daemon.Terminate();
         var (receipts, broken) = await sending;

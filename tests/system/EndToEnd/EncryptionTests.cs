@@ -17,7 +17,7 @@ public class EncryptionTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact("tcpdump")]
     public async Task Captured_traffic_from_handshake_to_shutdown_reveals_no_name_payload_or_key()
     {
-        var plan = new ClusterPlan { ClusterName = ClusterMarker, NodeNamePrefix = NodeMarker, ExternalHosts = 1 };
+        var plan = new NamespaceClusterOptions { ClusterName = ClusterMarker, NodeNamePrefix = NodeMarker, ExternalHostCount = 1 };
         Prepare(plan);
         await using var capture = await PacketCapture.StartAsync(Cluster.Network, link: 0, Path.Combine(Cluster.Folder, "capture"));
         foreach (var node in Cluster.Nodes) node.Start();
@@ -36,9 +36,9 @@ public class EncryptionTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.False(Contains(wire, Encoding.ASCII.GetBytes(ClusterMarker)), "the capture contains the cluster name");
         Assert.False(Contains(wire, Encoding.ASCII.GetBytes(NodeMarker)), "the capture contains a node name");
         Assert.False(Contains(wire, Encoding.ASCII.GetBytes(PayloadMarker)), "the capture contains a payload");
-        Assert.False(Contains(wire, plan.Secret), "the capture contains the key");
-        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(Convert.ToBase64String(plan.Secret)[..40])), "the capture contains the key in base64");
-        Assert.False(Contains(wire, plan.Secret.AsSpan(0, 16)), "the capture contains half of the key");
+        Assert.False(Contains(wire, plan.ClusterKeyBytes), "the capture contains the key");
+        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(Convert.ToBase64String(plan.ClusterKeyBytes)[..40])), "the capture contains the key in base64");
+        Assert.False(Contains(wire, plan.ClusterKeyBytes.AsSpan(0, 16)), "the capture contains half of the key");
     }
 
     private static bool Contains(ReadOnlySpan<byte> wire, ReadOnlySpan<byte> marker) => wire.IndexOf(marker) >= 0;

@@ -18,12 +18,12 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Sample> _samples = [];
-    private readonly Task _reading;
+    private readonly Task _pollingTask;
 
     public ExclusivePeriodRecorder(ClusterNode node)
     {
         Node = node;
-        _reading = ReadAsync();
+        _pollingTask = ReadAsync();
     }
 
     /// <summary>The node that is polled.</summary>
@@ -40,23 +40,23 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
 
     /// <summary>Returns true if the latest response shows a quorate view of exactly these nodes, with an exclusive period that includes the current time.</summary>
     public bool IsExclusive(params int[] members) =>
-        Samples is [.., var last] && last.Verdict is { Quorate: true, View: { } view } verdict
+        Samples is [.., var last] && last.QuorumState is { Quorate: true, View: { } view } verdict
         && view.Members.Select(member => (int)member.Node).SequenceEqual(members)
         && Stopwatch.GetTimestamp() is var now && now >= verdict.ExclusiveFromNs && now <= verdict.QuorateUntilNs;
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _reading;
+        await _pollingTask;
         _stop.Dispose();
     }
 
     /// <summary>Checks all responses against invariant I31 and returns the checker. Times are comparable because all daemons share this host's clock.</summary>
-    public static HistoryChecker Check(params IReadOnlyList<ExclusivePeriodRecorder> recorders)
+    public static HistoryChecker CheckNoOverlap(params IReadOnlyList<ExclusivePeriodRecorder> recorders)
     {
-        var checker = new HistoryChecker(new HistoryOptions { AllObserved = false });
-        var samples = recorders.SelectMany(recorder => recorder.Samples.Select(sample => (Node: recorder.Node.Id, sample.At, sample.Verdict)));
-        foreach (var (node, at, verdict) in samples.Where(sample => sample.Verdict.QuorateUntilNs != 0).OrderBy(sample => sample.At))
+        var checker = new HistoryChecker(new HistoryOptions { AllIncarnationsObserved = false });
+        var samples = recorders.SelectMany(recorder => recorder.Samples.Select(sample => (Node: recorder.Node.Id, sample.At, sample.QuorumState)));
+        foreach (var (node, at, verdict) in samples.Where(sample => sample.QuorumState.QuorateUntilNs != 0).OrderBy(sample => sample.At))
         {
             var view = ConvertView(verdict.View);
             var self = view.Members.Single(member => member.Node.Value == node);
@@ -67,7 +67,7 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
     }
 
     private static View ConvertView(V1.View view) => new(
-        JsonHistory.ParseViewId(view.Id), [.. view.Members.Select(member => new ViewMember(new NodeId((ushort)member.Node), ulong.Parse(member.Boot, NumberStyles.HexNumber, CultureInfo.InvariantCulture)))], null, [], []);
+        JsonHistoryReader.ParseViewId(view.Id), [.. view.Members.Select(member => new ViewMember(new NodeId((ushort)member.Node), ulong.Parse(member.Boot, NumberStyles.HexNumber, CultureInfo.InvariantCulture)))], null, [], []);
 
     private async Task ReadAsync()
     {
@@ -95,5 +95,5 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
     }
 
     /// <summary>A quorum state and the time at which it was received.</summary>
-    internal sealed record Sample(long At, V1.Quorum Verdict);
+    internal sealed record Sample(long At, V1.Quorum QuorumState);
 }

@@ -8,7 +8,7 @@ namespace Membership.EndToEnd;
 /// <summary>Tests that the exclusive periods of different partitions never overlap (I31), with real daemons that are partitioned or frozen.</summary>
 public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(output)
 {
-    private static readonly int[] All = [1, 2, 3, 4, 5];
+    private static readonly int[] AllNodes = [1, 2, 3, 4, 5];
     private static readonly int[] Majority = [1, 2, 3];
     private static readonly int[] AllButNode5 = [1, 2, 3, 4];
 
@@ -17,19 +17,19 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
     [RootFact]
     public async Task Exclusive_periods_of_two_partitions_never_overlap()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
         await StartPollingAsync();
-        Assert.Equal(Quorate, RunExclusiveCheck(1));
+        Assert.Equal(QuorateExitCode, RunExclusiveCheck(1));
 
         var partitionedAt = Stopwatch.GetTimestamp();
         Cluster.Network.Partition(Majority, [4, 5]);
         await WaitForExclusivePeriodAsync(Majority);
         Output.WriteLine($"the majority's exclusive period began {Stopwatch.GetElapsedTime(partitionedAt).TotalMilliseconds:0} ms after the partition");
-        await Eventually.HoldsAsync("mbr check quorum --exclusive succeeds", SettleTimeout, () => RunExclusiveCheck(1) == Quorate);   // On a busy host, another node may briefly drop out.
-        Assert.Equal(NotQuorate, RunExclusiveCheck(4));
+        await Eventually.HoldsAsync("mbr check quorum --exclusive succeeds", SettleTimeout, () => RunExclusiveCheck(1) == QuorateExitCode);   // On a busy host, another node may briefly drop out.
+        Assert.Equal(NotQuorateExitCode, RunExclusiveCheck(4));
 
         Cluster.Network.Heal();
-        await WaitForExclusivePeriodAsync(All);
+        await WaitForExclusivePeriodAsync(AllNodes);
         await AssertNoOverlapAsync();
     }
 
@@ -37,18 +37,18 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
     [RootFact]
     public async Task Exclusive_period_of_a_frozen_daemon_has_expired_when_it_resumes()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
         await StartPollingAsync();
 
         Node(5).Daemon.Pause();
-        var frozen = _exclusiveRecorders[4].Samples[^1].Verdict;
+        var frozen = _exclusiveRecorders[4].Samples[^1].QuorumState;
         await Eventually.HoldsAsync("an exclusive period of the other nodes without node 5", SettleTimeout, () => AllButNode5.All(node => _exclusiveRecorders[node - 1].IsExclusive(AllButNode5)));
         Assert.True(Stopwatch.GetTimestamp() > frozen.QuorateUntilNs, "the other nodes' exclusive period began before the frozen node's had ended");
         var resumedAt = Stopwatch.GetTimestamp();
         Node(5).Daemon.Resume();
 
-        await WaitForExclusivePeriodAsync(All);
-        var first = _exclusiveRecorders[4].Samples.First(sample => sample.At > resumedAt).Verdict;
+        await WaitForExclusivePeriodAsync(AllNodes);
+        var first = _exclusiveRecorders[4].Samples.First(sample => sample.At > resumedAt).QuorumState;
         Assert.True(first.QuorateUntilNs <= resumedAt || first.View.Id != frozen.View.Id, $"the resumed daemon reported quorum in its old view until {first.QuorateUntilNs}, although it resumed at {resumedAt}");
         await AssertNoOverlapAsync();
     }
@@ -56,7 +56,7 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
     private async Task StartPollingAsync()
     {
         _exclusiveRecorders.AddRange(Cluster.Nodes.Select(node => new ExclusivePeriodRecorder(node)));
-        await WaitForExclusivePeriodAsync(All);
+        await WaitForExclusivePeriodAsync(AllNodes);
     }
 
     private Task WaitForExclusivePeriodAsync(int[] nodes) => Eventually.HoldsAsync(
@@ -64,7 +64,7 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
 
     private int RunExclusiveCheck(int node)
     {
-        var result = Command.Execute(DaemonProgram.Cli, "check", "quorum", "--exclusive", "--socket", Node(node).SocketPath);
+        var result = ExternalCommand.Execute(ExecutablesUnderTest.CliPath, "check", "quorum", "--exclusive", "--socket", Node(node).SocketPath);
         Output.WriteLine($"n{node}: exit {result.Code}: {result.Output.Trim()} {result.Error.Trim()}");
         return result.Code;
     }
@@ -72,9 +72,9 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
     private async Task AssertNoOverlapAsync()
     {
         foreach (var periodRecorder in _exclusiveRecorders) await periodRecorder.DisposeAsync();
-        var checker = ExclusivePeriodRecorder.Check(_exclusiveRecorders);
+        var checker = ExclusivePeriodRecorder.CheckNoOverlap(_exclusiveRecorders);
 
         Assert.Empty(checker.Violations);
-        Assert.True(checker.ExclusiveIntervals >= 10, $"only {checker.ExclusiveIntervals} exclusive periods were reported");
+        Assert.True(checker.ExclusiveIntervalCount >= 10, $"only {checker.ExclusiveIntervalCount} exclusive periods were reported");
     }
 }

@@ -13,13 +13,13 @@ public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : Cl
     [RootFact]
     public async Task Configuration_and_commands_in_the_failover_manual_work_as_written()
     {
-        var document = await File.ReadAllTextAsync(Path.Combine(DaemonProgram.RepositoryRoot, "docs", "operating", "failover.md"));
+        var document = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", "failover.md"));
         var section = YamlBlock().Match(document).Groups["text"].Value
             .Replace("   ", "", StringComparison.Ordinal)
             .Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal)
             .Replace("[/usr/sbin/nginx, -g, \"daemon off;\"]", "[/bin/sleep, \"1000\"]", StringComparison.Ordinal);
         Assert.Contains("/bin/sleep", section, StringComparison.Ordinal);
-        await StartAsync(new ClusterPlan { ExtraConfiguration = section });
+        await StartAsync(new NamespaceClusterOptions { ExtraConfiguration = section });
         await Eventually.HoldsAsync("web running", WaitTimeout, () => RunMbr("mbr resource show web").Contains("running", StringComparison.Ordinal));
 
         string[] commands = [.. InlineCommand().Matches(CommonCommandsSection().Match(document).Value).Select(match => match.Groups["command"].Value)];
@@ -31,7 +31,7 @@ public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : Cl
     }
 
     /// <summary>Runs an <c>mbr</c> command and returns its output. The test fails if the exit code is not 0.</summary>
-    private string RunMbr(string command) => Command.Run(DaemonProgram.Cli, [.. command.Split(' ').Skip(1), "--socket", Node(3).SocketPath]);
+    private string RunMbr(string command) => ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. command.Split(' ').Skip(1), "--socket", Node(3).SocketPath]);
 
     [GeneratedRegex("```yaml\n(?<text>.*?)```", RegexOptions.Singleline)]
     private static partial Regex YamlBlock();

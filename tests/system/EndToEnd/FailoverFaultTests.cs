@@ -8,7 +8,7 @@ namespace Membership.EndToEnd;
 /// <summary>Tests faults on nodes that run resources. Each fault must be reported with a state and a reason, and must not move other resources.</summary>
 public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string Keeper = "membership-keeper";
+    private const string KeeperProcessName = "membership-keeper";
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>All faults share one cluster, because starting a cluster takes longer than testing a fault.</summary>
@@ -16,9 +16,9 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task Each_resource_fault_is_reported_with_its_reason_and_moves_no_other_resource()
     {
         var conflictingAddress = VirtualNetwork.Address(VirtualNetwork.FirstExternalHost);   // This address belongs to a host outside the cluster.
-        await StartAsync(new ClusterPlan
+        await StartAsync(new NamespaceClusterOptions
         {
-            ExternalHosts = 1,
+            ExternalHostCount = 1,
             ExtraConfiguration = $$"""
                 resources:
                   - { name: web-ip, type: ip, address: 10.98.0.100/24 }
@@ -37,16 +37,16 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 
         // A previous owner in the same cluster must not count as an address conflict.
         var next = first == "n1" ? "n2" : "n1";
-        Mbr("resource", "move", "web-ip", next);
-        Mbr("resource", "move", "web-ip", first);
+        RunMbr("resource", "move", "web-ip", next);
+        RunMbr("resource", "move", "web-ip", first);
         await WaitForStateAsync("web", "running");
 
         var node = first[1] - '0';
-        var (keeper, program) = (FindProcessId(node, Keeper), FindProcessId(node, "sleep"));
-        Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(node), "nft", "flush", "ruleset");
+        var (keeper, program) = (FindProcessId(node, KeeperProcessName), FindProcessId(node, "sleep"));
+        ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(node), "nft", "flush", "ruleset");
         await Eventually.HoldsAsync("the restored nftables guard", WaitTimeout, () => HasNftablesGuard(node));
-        Command.Run("kill", "-KILL", $"{keeper}");
-        await Eventually.HoldsAsync("a restarted keeper", WaitTimeout, () => FindProcessId(node, Keeper) is not 0 and var later && later != keeper);
+        ExternalCommand.Run("kill", "-KILL", $"{keeper}");
+        await Eventually.HoldsAsync("a restarted keeper", WaitTimeout, () => FindProcessId(node, KeeperProcessName) is not 0 and var later && later != keeper);
         await WaitForStateAsync("web", "running");
 
         Assert.Equal(program, FindProcessId(node, "sleep"));
@@ -55,11 +55,11 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Empty(address.GetProperty("failures").EnumerateArray());
     }
 
-    private string Mbr(params string[] arguments) => Command.Run(DaemonProgram.Cli, [.. arguments, "--timeout", "15s", "--socket", Node(3).SocketPath]);
+    private string RunMbr(params string[] arguments) => ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. arguments, "--timeout", "15s", "--socket", Node(3).SocketPath]);
 
     private JsonElement ExplainResource(string resource)
     {
-        using var response = JsonDocument.Parse(Mbr("why", resource, "--json"));
+        using var response = JsonDocument.Parse(RunMbr("why", resource, "--json"));
         return response.RootElement.Clone();
     }
 
@@ -73,9 +73,9 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task AssertFailedAsync(string resource, string reason) =>
         Assert.Contains(reason, (await WaitForStateAsync(resource, "failed")).GetProperty("decision").GetString(), StringComparison.Ordinal);
 
-    private bool HasNftablesGuard(int node) => Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(node), "nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal);
+    private bool HasNftablesGuard(int node) => ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(node), "nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal);
 
     /// <summary>Returns the id of the only process with this executable name on a node, or 0 if there is none.</summary>
-    private int FindProcessId(int node, string program) => Command.Run("ip", "netns", "pids", Cluster.Network.Namespace(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+    private int FindProcessId(int node, string program) => ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
         .Select(int.Parse).SingleOrDefault(id => new FileInfo($"/proc/{id}/exe").LinkTarget?.EndsWith($"/{program}", StringComparison.Ordinal) == true);
 }

@@ -11,7 +11,7 @@ namespace Membership.EndToEnd;
 /// <summary>Tests the failover of a virtual IP among three nodes, observed by a fourth host that pings it every 10 ms.</summary>
 public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string Address = "10.98.0.100";
+    private const string VirtualIp = "10.98.0.100";
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [RootFact]
@@ -49,13 +49,13 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task StartAsync()
     {
-        await StartAsync(new ClusterPlan { ExternalHosts = 1, ExtraConfiguration = $"resources:\n  - {{ name: web-ip, type: ip, address: {Address}/24 }}\n" });
+        await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1, ExtraConfiguration = $"resources:\n  - {{ name: web-ip, type: ip, address: {VirtualIp}/24 }}\n" });
         await Eventually.HoldsAsync("an owner", WaitTimeout, () => FindOwner() != 0);
     }
 
-    private int FindOwner() => Enumerable.Range(1, Cluster.Plan.Nodes).FirstOrDefault(HasVirtualIp);
+    private int FindOwner() => Enumerable.Range(1, Cluster.Options.NodeCount).FirstOrDefault(HasVirtualIp);
 
-    private bool HasVirtualIp(int host) => Cluster.Network.HasAddress(host, Address) && Cluster.Node(host).IsRunning;
+    private bool HasVirtualIp(int host) => Cluster.Network.HasAddress(host, VirtualIp) && Cluster.Node(host).IsRunning;
 
     /// <summary>Pings the virtual IP while a fault is injected. Returns the time and the source MAC address of each reply.</summary>
     private async Task<IReadOnlyList<(double At, string MacAddress)>> PingDuringAsync(Func<Task> injectFault)
@@ -73,7 +73,7 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
             await pinging;
         }
 
-        var lines = Command.Run("tcpdump", "-r", file, "-e", "-n", "-tt", $"icmp[icmptype] == icmp-echoreply and src host {Address}").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = ExternalCommand.Run("tcpdump", "-r", file, "-e", "-n", "-tt", $"icmp[icmptype] == icmp-echoreply and src host {VirtualIp}").Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return [.. lines.Select(line => line.Split(' ')).Select(words => (double.Parse(words[0], CultureInfo.InvariantCulture), words[1]))];
     }
 
@@ -88,7 +88,7 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
             BinaryPrimitives.WriteUInt16BigEndian(packet, EchoRequest);
             BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(2), (ushort)~(EchoRequest + number));   // the Internet checksum; the sum stays below 65536
             BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(6), number);
-            socket.SendTo(packet, new IPEndPoint(IPAddress.Parse(Address), 0));
+            socket.SendTo(packet, new IPEndPoint(IPAddress.Parse(VirtualIp), 0));
             await timer.WaitForNextTickAsync(CancellationToken.None);
         }
     }

@@ -9,8 +9,8 @@ namespace Membership.EndToEnd;
 /// <summary>Runs docs/operating/fencing.md as written, on simulated hosts whose fake BMCs really power them off and on.</summary>
 public sealed partial class FencingDocumentTests(ITestOutputHelper output)
 {
-    private const string File = "/etc/membership/membership.yaml";
-    private const int Minute = 60_000;
+    private const string ConfigurationPath = "/etc/membership/membership.yaml";
+    private const int MillisecondsPerMinute = 60_000;
 
     private const string DatabaseUnit = """
         [Service]
@@ -18,29 +18,29 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
 
         """;
 
-    [RootFact(FencingTests.Tools, Timeout = 4 * Minute)]
+    [RootFact(FencingTests.RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
     [Trait("Depth", "system")]
     public async Task Configuration_and_commands_in_the_fencing_manual_work_as_written()
     {
-        var document = await System.IO.File.ReadAllTextAsync(Path.Combine(DaemonProgram.RepositoryRoot, "docs/operating/fencing.md"));
+        var document = await System.IO.File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/fencing.md"));
         var kind = new ClusterTopology(["n1", "n2", "n3"], 1, "{ mode: majority }");
-        await using var machines = new SystemdHosts(kind.HostNames, kind.Links, output.WriteLine);
+        await using var machines = new SystemdHosts(kind.HostNames, kind.LinkCount, output.WriteLine);
         await using var bmcs = new FakeFenceDevices(machines, kind.HostNames.ToDictionary(static name => name, static name => new[] { new Outlet($"10.98.9.1{name[1..]}", 1) }), "fence_ipmilan", "ipmi.secret");
-        kind.Prepare(machines);
-        foreach (var name in kind.HostNames) machines.Write(name, "/etc/systemd/user/postgresql.service", DatabaseUnit);
+        kind.WriteHostFiles(machines);
+        foreach (var name in kind.HostNames) machines.WriteFile(name, "/etc/systemd/user/postgresql.service", DatabaseUnit);
         await Task.WhenAll(kind.HostNames.Select(machines.BootAsync));
         await Eventually.HoldsAsync("a healthy cluster", FencedCluster.WaitTimeout, () => kind.HostNames.All(name => StatusScreen.Capture(machines, name).State == "healthy"), () => string.Join('\n', kind.HostNames.Select(name => StatusScreen.Capture(machines, name))));
 
-        foreach (var name in kind.HostNames) machines.Run(name, $"sed -i '/^nodes:/,$d' {File}; cat >>{File} <<'END'\n{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
-        var blocks = ManualHosts.ReadCodeBlocks("fencing.md");
+        foreach (var name in kind.HostNames) machines.RunOrFail(name, $"sed -i '/^nodes:/,$d' {ConfigurationPath}; cat >>{ConfigurationPath} <<'END'\n{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("fencing.md");
         Assert.Equal(3, blocks.Count);
         foreach (var block in blocks)
-            foreach (var name in block.Hosts) machines.Run(name, block.Text);
+            foreach (var name in block.Hosts) machines.RunOrFail(name, block.Text);
 
         await Eventually.HoldsAsync("db running", FencedCluster.WaitTimeout, () => machines.Execute("n1", "mbr resource show db").Output.Contains("running", StringComparison.Ordinal));
         string[] commands = [.. InlineCommand().Matches(CommonCommandsSection().Match(document).Value).Select(static match => match.Groups["command"].Value)];
         Assert.Equal(5, commands.Length);
-        foreach (var command in commands) machines.Run("n1", command);
+        foreach (var command in commands) machines.RunOrFail("n1", command);
         Assert.Equal(["off 1", "on 1"], bmcs.GetRequests("10.98.9.13").Where(static line => line.StartsWith('o')));
     }
 

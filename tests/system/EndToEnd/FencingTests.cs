@@ -8,28 +8,28 @@ namespace Membership.EndToEnd;
 /// <summary>Tests exclusive resources on hosts that the cluster fences and powers on again through their fence devices.</summary>
 public sealed class FencingTests(ITestOutputHelper output)
 {
-    internal const string Tools = "perl python3 nsenter unshare setsid systemctl";
-    private const int Minute = 60_000;
+    internal const string RequiredTools = "perl python3 nsenter unshare setsid systemctl";
+    private const int MillisecondsPerMinute = 60_000;
 
-    [RootFact(Tools, Timeout = 4 * Minute)]
+    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
     public Task Exclusive_resource_fails_over_once_its_node_is_fenced_or_confirmed_down() => Task.WhenAll(TestThreeNodesAsync(), TestTwoNodesAsync());
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 10 * Minute)]
+    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
     public Task Lying_slow_or_partly_unreachable_fence_devices_never_cause_a_second_owner() => Task.WhenAll(TestFalseSuccessAsync(), TestSlowAndUnreachableDevicesAsync());
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 10 * Minute)]
+    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
     public async Task In_a_partitioned_two_node_cluster_one_node_survives_and_the_fenced_node_rejoins()
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.TwoNodes, output.WriteLine);
         var startCount = pair.CountStarts("db");
-        await AssertFailoverAsync(pair, "disk", "the link between the two nodes failed", _ => RunAsync(pair, SystemdHosts.Switch, $"{TwoNodeFaultScenarios.IsolatePorts} on; done"));
-        await Eventually.HoldsAsync("n2 is powered on again", FencedCluster.WaitTimeout, () => pair.FenceDevices.GetRequests(FencedCluster.Pdu).Contains("on 2"));
-        await RunAsync(pair, SystemdHosts.Switch, $"{TwoNodeFaultScenarios.IsolatePorts} off; done");
+        await AssertFailoverAsync(pair, "disk", "the link between the two nodes failed", _ => RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} on; done"));
+        await Eventually.HoldsAsync("n2 is powered on again", FencedCluster.WaitTimeout, () => pair.FenceDevices.GetRequests(FencedCluster.PduAddress).Contains("on 2"));
+        await RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} off; done");
         await pair.WaitUntilHealthyAsync();
         Assert.Equal(startCount, pair.CountStarts("db"));   // The node that ran db kept running it.
-        Assert.DoesNotContain("off 1", pair.FenceDevices.GetRequests(FencedCluster.Pdu));
+        Assert.DoesNotContain("off 1", pair.FenceDevices.GetRequests(FencedCluster.PduAddress));
         pair.AssertNoSecondOwner();
     }
 
@@ -66,7 +66,7 @@ public sealed class FencingTests(ITestOutputHelper output)
     {
         var lost = cluster.OwnerOf("db");
         var other = cluster.Hosts.Names.First(name => name != lost);
-        cluster.FenceDevices.SetBehavior(FencedCluster.Pdu, $"dead.{lost[1..]}");
+        cluster.FenceDevices.SetBehavior(FencedCluster.PduAddress, $"dead.{lost[1..]}");
         await AssertFailoverAsync(cluster, "db", "its host and fence device failed, and an operator confirmed that it is down", async machine =>
         {
             await cluster.Hosts.PowerOffAsync(machine);
@@ -74,7 +74,7 @@ public sealed class FencingTests(ITestOutputHelper output)
             Assert.Equal($"mbr node confirm-down {machine}", problem.Command);
             await RunAsync(cluster, other, problem.Command);
         });
-        cluster.FenceDevices.ClearBehavior(FencedCluster.Pdu, $"dead.{lost[1..]}");
+        cluster.FenceDevices.ClearBehavior(FencedCluster.PduAddress, $"dead.{lost[1..]}");
         await cluster.Hosts.BootAsync(lost);
         await RunAsync(cluster, other, $"mbr fence test {lost}");   // Otherwise its fence devices are reported as a problem until their next check.
     }
@@ -85,13 +85,13 @@ public sealed class FencingTests(ITestOutputHelper output)
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
         var (isolated, startCount) = (cluster.OwnerOf("db"), cluster.CountStarts("db"));
         var other = cluster.Hosts.Names.First(name => name != isolated);
-        cluster.FenceDevices.SetBehavior(FencedCluster.Pdu, "lies");
+        cluster.FenceDevices.SetBehavior(FencedCluster.PduAddress, "lies");
         await IsolateAsync(cluster, isolated);
         await cluster.WaitForProblemAsync(other, "db", "is blocked", isolated, "3 times within an hour");
-        Assert.Equal(3, cluster.FenceDevices.GetRequests(FencedCluster.Pdu).Count(line => line == $"off {isolated[1..]}"));
+        Assert.Equal(3, cluster.FenceDevices.GetRequests(FencedCluster.PduAddress).Count(line => line == $"off {isolated[1..]}"));
         Assert.Equal(startCount, cluster.CountStarts("db"));
 
-        cluster.Hosts.Network.SetCables(int.Parse(isolated[1..], null), plugged: true);
+        cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(isolated[1..], null), plugged: true);
         await cluster.WaitForStartAsync("db", startCount);
         cluster.AssertNoSecondOwner();
     }
@@ -99,21 +99,21 @@ public sealed class FencingTests(ITestOutputHelper output)
     private async Task TestSlowAndUnreachableDevicesAsync()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
-        cluster.FenceDevices.SetBehavior(FencedCluster.Pdu, "slow", "2 off");
+        cluster.FenceDevices.SetBehavior(FencedCluster.PduAddress, "slow", "2 off");
         await AssertFailoverAsync(cluster, "db", "its node was isolated and the fence device took 2 s", machine => IsolateAsync(cluster, machine));
-        cluster.FenceDevices.ClearBehavior(FencedCluster.Pdu, "slow");
+        cluster.FenceDevices.ClearBehavior(FencedCluster.PduAddress, "slow");
         await cluster.WaitUntilHealthyAsync();
 
         // The fence device of one of n3's two power supplies is unreachable, so n3 keeps running while it is isolated.
         await RunAsync(cluster, "n1", "mbr resource move db n3");
-        cluster.FenceDevices.SetBehavior(FencedCluster.SecondPdu, "dead");
+        cluster.FenceDevices.SetBehavior(FencedCluster.SecondPduAddress, "dead");
         await AssertFailoverAsync(cluster, "db", "the second PDU was repaired", async machine =>
         {
             var startCount = cluster.CountStarts("db");
             await IsolateAsync(cluster, machine);
-            await cluster.WaitForProblemAsync("n1", "db", "is blocked", FencedCluster.SecondPdu);
+            await cluster.WaitForProblemAsync("n1", "db", "is blocked", FencedCluster.SecondPduAddress);
             Assert.Equal(startCount, cluster.CountStarts("db"));
-            cluster.FenceDevices.ClearBehavior(FencedCluster.SecondPdu, "dead");
+            cluster.FenceDevices.ClearBehavior(FencedCluster.SecondPduAddress, "dead");
         });
         await cluster.WaitUntilHealthyAsync();
         cluster.AssertNoSecondOwner();
@@ -129,7 +129,7 @@ public sealed class FencingTests(ITestOutputHelper output)
         Assert.NotEqual(lost, next.Machine);
     }
 
-    private static Task IsolateAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Network.SetCables(int.Parse(machine[1..], null), plugged: false));
+    private static Task IsolateAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
 
-    private static Task RunAsync(FencedCluster cluster, string machine, string line) => Task.Run(() => cluster.Hosts.Run(machine, line));
+    private static Task RunAsync(FencedCluster cluster, string machine, string line) => Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
 }

@@ -11,25 +11,25 @@ namespace Membership.EndToEnd;
 public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>More messages than the connection to a stalled client can buffer, but fewer than the daemon retains.</summary>
-    private const int Messages = 40_000;
+    private const int OverflowingMessageCount = 40_000;
 
-    private const int FewMessages = 100;
+    private const int SmallMessageCount = 100;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Trait("Depth", "system")]
     [RootFact]
     public async Task Stalled_watch_is_disconnected_and_resumes_without_gaps_or_duplicates()
     {
-        await StartAsync(new ClusterPlan { Nodes = 2 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 2 });
         using var stopped = new MbrProcess(Node(1), "group", "watch", "g", "--json");
         await Eventually.HoldsAsync("the initial member list of the watch", WaitTimeout, () => stopped.Lines.Count == 1);
         stopped.Signal("STOP");
 
-        var sent = Send(2, Messages);
-        await Eventually.HoldsAsync("the daemon disconnects the watch", WaitTimeout, () => Node(1).Daemon.Lines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
-        sent.AddRange(Send(2, FewMessages));
+        var sent = Send(2, OverflowingMessageCount);
+        await Eventually.HoldsAsync("the daemon disconnects the watch", WaitTimeout, () => Node(1).Daemon.LogLines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
+        sent.AddRange(Send(2, SmallMessageCount));
         stopped.Signal("CONT");
-        Assert.Equal(1, await stopped.ExitAsync(WaitTimeout));
+        Assert.Equal(1, await stopped.WaitForExitAsync(WaitTimeout));
         var before = stopped.Lines;
         var disconnectEvent = JsonDocument.Parse(before[^1]).RootElement;
         Assert.Equal("cut", disconnectEvent.GetProperty("event").GetString());
@@ -40,14 +40,14 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually.HoldsAsync("the leave event of the last sender", WaitTimeout, () => MembershipChanges(before[1..^1].Concat(resumed.Lines)).Count == 4);
         var lines = before[1..^1].Concat(resumed.Lines).ToList();
 
-        Assert.InRange(before.Count, 2, Messages);
+        Assert.InRange(before.Count, 2, OverflowingMessageCount);
         Assert.Equal(sent, lines.Where(line => EventType(line) == "message").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("counter").GetUInt64()));
         Assert.Equal(["join", "leave", "join", "leave"], MembershipChanges(lines));
     }
 
     // Sends messages through a node and returns the message counters from its receipts.
     private List<ulong> Send(int node, int count) =>
-        [.. Command.Run(DaemonProgram.Cli, "group", "send", "g", "--json", "--size", "16", "--count", count.ToString(CultureInfo.InvariantCulture), "--socket", Node(node).SocketPath)
+        [.. ExternalCommand.Run(ExecutablesUnderTest.CliPath, "group", "send", "g", "--json", "--size", "16", "--count", count.ToString(CultureInfo.InvariantCulture), "--socket", Node(node).SocketPath)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)
             .Where(line => line.GetProperty("event").GetString() == "sent").Select(line => line.GetProperty("counter").GetUInt64())];
 
@@ -64,7 +64,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
 
         public MbrProcess(ClusterNode node, params string[] arguments)
         {
-            var start = new ProcessStartInfo(DaemonProgram.Cli, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
+            var start = new ProcessStartInfo(ExecutablesUnderTest.CliPath, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
             _process = Process.Start(start) ?? throw new InvalidOperationException("cannot start mbr");
             _process.OutputDataReceived += (_, line) =>
             {
@@ -74,7 +74,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
             _process.BeginOutputReadLine();
         }
 
-        public void Signal(string name) => Command.Run("kill", $"-{name}", _process.Id.ToString(CultureInfo.InvariantCulture));
+        public void Signal(string name) => ExternalCommand.Run("kill", $"-{name}", _process.Id.ToString(CultureInfo.InvariantCulture));
 
         public List<string> Lines
         {
@@ -84,7 +84,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
             }
         }
 
-        public async Task<int> ExitAsync(TimeSpan limit)
+        public async Task<int> WaitForExitAsync(TimeSpan limit)
         {
             await _process.WaitForExitAsync().WaitAsync(limit);   // This also waits until all output has been read.
             return _process.ExitCode;

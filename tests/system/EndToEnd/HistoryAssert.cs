@@ -10,7 +10,7 @@ public static class HistoryAssert
     public static void InvariantsHold(IReadOnlyList<RingRecorder> recorders)
     {
         Assert.All(recorders, recorder => Assert.NotEmpty(recorder.Views));
-        Assert.Empty(RecordedHistory.Check(recorders).Select(violation => violation.ToString()));
+        Assert.Empty(RecordedHistoryChecker.Check(recorders).Select(violation => violation.ToString()));
     }
 
     /// <summary>Asserts that no daemon has installed a new view since its recording began.</summary>

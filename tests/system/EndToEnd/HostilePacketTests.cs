@@ -18,12 +18,12 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>The minimum share of hostile packets that the daemons must count. The kernel may drop some before a daemon reads them.</summary>
-    private const double CountedShareMin = 0.5;
+    private const double MinCountedPacketShare = 0.5;
 
     [RootFact]
     public async Task Random_packets_of_any_length_are_counted_and_do_not_disturb_the_cluster()
     {
-        await StartAsync(new ClusterPlan { ExternalHosts = 1 });
+        await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1 });
         var random = new Random(Seed);
         var buffer = new byte[PacketInjector.PayloadBytesMax];
 
@@ -39,7 +39,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact("tcpdump")]
     public async Task Replayed_truncated_or_corrupted_packets_are_counted_and_do_not_disturb_the_cluster()
     {
-        await StartAsync(new ClusterPlan { ExternalHosts = 1 });
+        await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1 });
         var recording = await RecordTrafficAsync();
         var random = new Random(Seed);
 
@@ -62,7 +62,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact("tcpdump")]
     public async Task Packets_captured_before_a_full_cluster_restart_are_rejected_as_stale()
     {
-        await StartAsync(new ClusterPlan { ExternalHosts = 1 });
+        await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1 });
         var recording = await RecordTrafficAsync();
         foreach (var node in Cluster.Nodes) node.Daemon.Kill();
         foreach (var node in Cluster.Nodes) await node.Daemon.WaitForExitAsync(RestartTimeout);
@@ -82,7 +82,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         Prepare();
         foreach (var node in NodesOf(1, 2)) node.Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout, NodesOf(1, 2));
-        var recorders = await Cluster.RecordAsync(NodesOf(1, 2));
+        var recorders = await Cluster.StartRecordingAsync(NodesOf(1, 2));
 
         Cluster.WriteKey(RandomNumberGenerator.GetBytes(32));
         Node(3).Start();
@@ -96,10 +96,10 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Sends hostile packets while the ring is under load, then asserts that they were counted and did no harm.</summary>
     private async Task AttackAsync(Action<PacketInjector, long> sendPacket, params string[] reasons)
     {
-        var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
+        var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
         var before = await Task.WhenAll(Cluster.Nodes.Select(node => node.Api.GetStatusAsync()));
-        var linesBefore = Cluster.Nodes.Select(node => node.Daemon.Lines.Count).ToArray();
-        await using var load = new RingLoad(Node(2), perSecond: 300, sizeBytes: 300);
+        var linesBefore = Cluster.Nodes.Select(node => node.Daemon.LogLines.Count).ToArray();
+        await using var load = new RingLoadGenerator(Node(2), perSecond: 300, sizeBytes: 300);
         using var injector = new PacketInjector(Cluster.Network, VirtualNetwork.FirstExternalHost);
 
         var achievedRate = await PacketInjector.RunAtRateAsync(PacketsPerSecond, AttackDuration, number => sendPacket(injector, number));
@@ -108,26 +108,26 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
 
         Output.WriteLine($"{achievedRate:0} packets/s; node 1 dropped {string.Join(", ", after[0].Dropped)}");
         HistoryAssert.NoViewChange(recorders);
-        Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Rejected, load.Error));
+        Assert.Equal((load.SentCount, 0, null), (load.DeliveredCount, load.RejectedCount, load.Error));
         HistoryAssert.InvariantsHold(recorders);
-        Assert.True(TotalDropped(after) - TotalDropped(before) >= injector.Sent * CountedShareMin, $"{TotalDropped(after) - TotalDropped(before)} of {injector.Sent} counted");
+        Assert.True(TotalDropped(after) - TotalDropped(before) >= injector.SentDatagramCount * MinCountedPacketShare, $"{TotalDropped(after) - TotalDropped(before)} of {injector.SentDatagramCount} counted");
         Assert.All(reasons, reason => Assert.True(after.Sum(status => status.Dropped.GetValueOrDefault(reason)) > before.Sum(status => status.Dropped.GetValueOrDefault(reason)), reason));
         for (var i = 0; i < Cluster.Nodes.Count; i++)
-            Assert.InRange(Cluster.Nodes[i].Daemon.Lines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * AttackDuration.TotalSeconds));
+            Assert.InRange(Cluster.Nodes[i].Daemon.LogLines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * AttackDuration.TotalSeconds));
     }
 
     /// <summary>Captures the packets that the daemons exchange under load.</summary>
     private async Task<IReadOnlyList<CapturedDatagram>> RecordTrafficAsync()
     {
         await using var capture = await PacketCapture.StartAsync(Cluster.Network, link: 0, Path.Combine(Cluster.Folder, "capture"));
-        await using (var load = new RingLoad(Node(1), perSecond: 300, sizeBytes: 300)) await Task.Delay(RecordingLength);
+        await using (var load = new RingLoadGenerator(Node(1), perSecond: 300, sizeBytes: 300)) await Task.Delay(RecordingLength);
         var recording = PacketCapture.ParseDatagrams(await capture.StopAsync())
-            .Where(datagram => datagram.To.Port == Cluster.Plan.Port && datagram.Payload.Length is > 0 and <= PacketInjector.PayloadBytesMax).ToArray();
+            .Where(datagram => datagram.To.Port == Cluster.Options.Port && datagram.Payload.Length is > 0 and <= PacketInjector.PayloadBytesMax).ToArray();
         Assert.True(recording.Length > 500, $"only {recording.Length} datagrams recorded");
         return recording;
     }
 
     private static long TotalDropped(IEnumerable<GetStatusResponse> statuses) => statuses.Sum(status => status.Dropped.Values.Sum());
 
-    private IPEndPoint EndpointOf(int host) => new(VirtualNetwork.Address(host), Cluster.Plan.Port);
+    private IPEndPoint EndpointOf(int host) => new(VirtualNetwork.Address(host), Cluster.Options.Port);
 }

@@ -24,24 +24,24 @@ public sealed class IncidentTests
         using (var web = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync($"/tmp/{pid}"), CultureInfo.InvariantCulture))) web.Kill();
         await WaitForEventAsync(cluster, "web is running on n1", "it failed on n1: ");
 
-        Mbr(cluster, "node", "standby", "n1");
+        RunMbr(cluster, "node", "standby", "n1");
         await WaitForEventAsync(cluster, "web is running on n", "n1 is in standby");
-        Mbr(cluster, "node", "online", "n1");
-        Mbr(cluster, "resource", "move", "web", "n1");
+        RunMbr(cluster, "node", "online", "n1");
+        RunMbr(cluster, "resource", "move", "web", "n1");
         await WaitForEventAsync(cluster, "web is running on n1, moved from n", "an operator moved it to node n1");
-        Mbr(cluster, "resource", "stop", "web");
+        RunMbr(cluster, "resource", "stop", "web");
         await WaitForEventAsync(cluster, "web is stopped", "an operator stopped it");
-        Mbr(cluster, "resource", "start", "web");
+        RunMbr(cluster, "resource", "start", "web");
 
-        cluster.Configure([1, 2, 3], firstNodeVotes: 2);
-        Mbr(cluster, "config", "reload");
+        cluster.RewriteConfiguration([1, 2, 3], firstNodeVotes: 2);
+        RunMbr(cluster, "config", "reload");
         await WaitForEventAsync(cluster, "configuration changed: ", "nodes.n1.votes: 1 -> 2");
-        cluster.Configure(1, 2, 3);
-        Mbr(cluster, "config", "reload");
+        cluster.RewriteConfiguration(1, 2, 3);
+        RunMbr(cluster, "config", "reload");
 
-        using (var holder = Process.Start(DaemonProgram.Cli, ["lock", "run", "orders", "--socket", cluster.Socket(1), "--", "sleep", "100000"]))
+        using (var holder = Process.Start(ExecutablesUnderTest.CliPath, ["lock", "run", "orders", "--socket", cluster.GetSocketPath(1), "--", "sleep", "100000"]))
         {
-            await Eventually.HoldsAsync("a held lock", WaitTimeout, () => Mbr(cluster, "lock", "list", "--json").Contains("\"orders\"", StringComparison.Ordinal));
+            await Eventually.HoldsAsync("a held lock", WaitTimeout, () => RunMbr(cluster, "lock", "list", "--json").Contains("\"orders\"", StringComparison.Ordinal));
             cluster.Kill(1);
             await holder.WaitForExitAsync().WaitAsync(WaitTimeout);
         }
@@ -62,7 +62,7 @@ public sealed class IncidentTests
         await cluster.StartAllAsync();
         await WaitForEventAsync(cluster, "the daemon on n2 started", "this node has recorded no events since");
         Assert.Subset(ReadHistory(cluster).ToHashSet(), before.ToHashSet());
-        var why = Mbr(cluster, "why", "web", "--at", (lost + TimeSpan.FromSeconds(2)).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
+        var why = RunMbr(cluster, "why", "web", "--at", (lost + TimeSpan.FromSeconds(2)).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
         Assert.Contains("n1 is lost", why, StringComparison.Ordinal);
         File.Delete($"/tmp/{pid}");
     }
@@ -72,10 +72,10 @@ public sealed class IncidentTests
 
     private static List<(string At, string Text, string Reason)> ReadHistory(LoopbackCluster cluster)
     {
-        using var history = JsonDocument.Parse(Mbr(cluster, "history", "--last", "1000", "--json"));
+        using var history = JsonDocument.Parse(RunMbr(cluster, "history", "--last", "1000", "--json"));
         return [.. history.RootElement.GetProperty("events").EnumerateArray().Select(static historyEvent => (historyEvent.GetProperty("at").GetString()!, historyEvent.GetProperty("text").GetString()!, historyEvent.GetProperty("reason").GetString()!))];   // Every event has these properties.
     }
 
     /// <summary>Runs <c>mbr</c> against n2 and returns its output.</summary>
-    private static string Mbr(LoopbackCluster cluster, params string[] arguments) => Command.Run(DaemonProgram.Cli, [.. arguments, "--socket", cluster.Socket(2)]);
+    private static string RunMbr(LoopbackCluster cluster, params string[] arguments) => ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. arguments, "--socket", cluster.GetSocketPath(2)]);
 }

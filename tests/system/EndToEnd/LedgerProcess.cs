@@ -9,12 +9,12 @@ namespace Membership.EndToEnd;
 /// <summary>A process of the Ledger sample that is connected to one node. Tests can freeze it, or kill and restart it.</summary>
 internal sealed class LedgerProcess : IDisposable
 {
-    private static readonly string Program = Path.Combine(
-        DaemonProgram.RepositoryRoot, "samples", "Ledger", "bin", typeof(LedgerProcess).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static one => one.Key == "Configuration").Value!, "net10.0", "Ledger.dll");
+    private static readonly string ExecutablePath = Path.Combine(
+        ExecutablesUnderTest.RepositoryRoot, "samples", "Ledger", "bin", typeof(LedgerProcess).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static one => one.Key == "Configuration").Value!, "net10.0", "Ledger.dll");
 
     private readonly string _socket;
     private readonly string _file;
-    private readonly List<long> _acknowledged = [];
+    private readonly List<long> _acknowledgedBalances = [];
     private Process _process;
 
     public LedgerProcess(string socket, string file)
@@ -24,11 +24,11 @@ internal sealed class LedgerProcess : IDisposable
     }
 
     /// <summary>The balances that the process has reported as written to the ledger.</summary>
-    public IReadOnlyList<long> Acknowledged
+    public IReadOnlyList<long> AcknowledgedBalances
     {
         get
         {
-            lock (_acknowledged) return [.. _acknowledged];
+            lock (_acknowledgedBalances) return [.. _acknowledgedBalances];
         }
     }
 
@@ -37,9 +37,9 @@ internal sealed class LedgerProcess : IDisposable
 
     public async Task FreezeAsync(TimeSpan time)
     {
-        Native.Signal(_process.Id, Native.SignalStop);
+        LinuxSystemCalls.Signal(_process.Id, LinuxSystemCalls.SignalStop);
         await Task.Delay(time);
-        Native.Signal(_process.Id, Native.SignalContinue);
+        LinuxSystemCalls.Signal(_process.Id, LinuxSystemCalls.SignalContinue);
     }
 
     public void Restart()
@@ -59,7 +59,7 @@ internal sealed class LedgerProcess : IDisposable
     {
         var process = new Process
         {
-            StartInfo = new ProcessStartInfo("dotnet", [Program, _file]) { RedirectStandardOutput = true, RedirectStandardError = true, Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{_socket}" } },
+            StartInfo = new ProcessStartInfo("dotnet", [ExecutablePath, _file]) { RedirectStandardOutput = true, RedirectStandardError = true, Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{_socket}" } },
         };
         process.OutputDataReceived += (_, line) => RecordBalance(line.Data);
         process.ErrorDataReceived += static (_, _) => { };   // The sample may exit with an exception while its daemon is down.
@@ -72,6 +72,6 @@ internal sealed class LedgerProcess : IDisposable
     private void RecordBalance(string? line)
     {
         if (line?.Split(' ') is not ["balance", var balance]) return;
-        lock (_acknowledged) _acknowledged.Add(long.Parse(balance, CultureInfo.InvariantCulture));
+        lock (_acknowledgedBalances) _acknowledgedBalances.Add(long.Parse(balance, CultureInfo.InvariantCulture));
     }
 }

@@ -9,7 +9,7 @@ namespace Membership.EndToEnd;
 /// <summary>Twenty clients on five nodes take turns writing one ledger, while clients, daemons and the network fail at random.</summary>
 public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const int Nodes = 5;
+    private const int NodeCount = 5;
     private static readonly TimeSpan FaultDuration = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
     private readonly List<LedgerProcess> _clients = [];
@@ -18,9 +18,9 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Ledger_contains_every_acknowledged_entry_exactly_once_after_a_minute_of_random_faults()
     {
-        await StartAsync(new ClusterPlan { Nodes = Nodes });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = NodeCount });
         var file = Path.Combine(Cluster.Folder, "ledger");
-        for (var number = 0; number < 20; number++) _clients.Add(new LedgerProcess(Node((number % Nodes) + 1).SocketPath, file));
+        for (var number = 0; number < 20; number++) _clients.Add(new LedgerProcess(Node((number % NodeCount) + 1).SocketPath, file));
         var seed = Random.Shared.Next();
         Output.WriteLine($"random seed for faults: {seed}");
         var random = new Random(seed);
@@ -36,7 +36,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
         List<LedgerProcess> clients = [.. _clients];
         BeforeClusterDisposal();
         var entries = ReadLedger(file);
-        var acknowledged = clients.SelectMany(static client => client.Acknowledged).Order().ToList();
+        var acknowledged = clients.SelectMany(static client => client.AcknowledgedBalances).Order().ToList();
         Output.WriteLine($"{entries.Count} entries, {acknowledged.Count} of them acknowledged");
         Assert.Equal(Enumerable.Range(1, entries.Count).Select(static balance => (long)balance), entries.Select(static entry => entry.Balance));
         Assert.Equal(entries.Select(static entry => entry.Token).Order(), entries.Select(static entry => entry.Token));
@@ -52,7 +52,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task FailNodeAsync(Random random)
     {
-        var (node, time) = (Node(random.Next(Nodes) + 1), RandomDelay(random));
+        var (node, time) = (Node(random.Next(NodeCount) + 1), RandomDelay(random));
         switch (random.Next(3))
         {
             case 0:
@@ -89,7 +89,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static List<(long Token, long Balance)> ReadLedger(string file)
     {
-        var lines = Command.Run("cat", file).Split('\n')[..^1];   // cat takes no file lock. The text after the last newline may be a partial entry.
+        var lines = ExternalCommand.Run("cat", file).Split('\n')[..^1];   // cat takes no file lock. The text after the last newline may be a partial entry.
         return [.. lines.Select(static line => line.Split(' ')).Select(static words => (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture)))];
     }
 }

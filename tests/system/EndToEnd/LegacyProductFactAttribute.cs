@@ -10,8 +10,8 @@ public sealed class LegacyProductFactAttribute : FactAttribute
     /// <param name="program">The path of the product's executable, without the leading slash.</param>
     public LegacyProductFactAttribute(string program)
     {
-        if (Requirements.Missing([]) is { } reason) Skip = reason;
-        else if (!File.Exists(Path.Combine(ManualHosts.LegacyProductsDirectory, program))) Skip = $"{program} is not in .build/old. Run ./test.sh as root to fetch it from Debian's packages.";
+        if (NamespaceTestRequirements.DescribeMissing([]) is { } reason) Skip = reason;
+        else if (!File.Exists(Path.Combine(DocumentationTestHosts.LegacyProductsDirectory, program))) Skip = $"{program} is not in .build/old. Run ./test.sh as root to fetch it from Debian's packages.";
         Timeout = TestTimeoutMilliseconds;
     }
 

@@ -12,7 +12,7 @@ internal sealed class LockRunProcess : IDisposable
 
     public LockRunProcess(params IReadOnlyList<string> arguments)
     {
-        _process = new Process { StartInfo = new ProcessStartInfo(DaemonProgram.Cli, arguments) { RedirectStandardOutput = true } };
+        _process = new Process { StartInfo = new ProcessStartInfo(ExecutablesUnderTest.CliPath, arguments) { RedirectStandardOutput = true } };
         _process.OutputDataReceived += (_, line) =>
         {
             if (line.Data is not { } text) return;
@@ -35,14 +35,14 @@ internal sealed class LockRunProcess : IDisposable
     public void Kill() => _process.Kill();
 
     /// <summary>Freezes only the <c>mbr</c> process, not its children.</summary>
-    public void Pause() => Command.Run("kill", "-STOP", $"{_process.Id}");
+    public void Pause() => ExternalCommand.Run("kill", "-STOP", $"{_process.Id}");
 
-    public void Resume() => Command.Run("kill", "-CONT", $"{_process.Id}");
+    public void Resume() => ExternalCommand.Run("kill", "-CONT", $"{_process.Id}");
 
     /// <summary>Kills the guard process, the child of <c>mbr</c> that supervises the command.</summary>
-    public void KillGuard() => Command.Run("pkill", "-KILL", "-P", $"{_process.Id}");
+    public void KillSupervisorProcess() => ExternalCommand.Run("pkill", "-KILL", "-P", $"{_process.Id}");
 
-    public async Task<int> ExitAsync(TimeSpan limit)
+    public async Task<int> WaitForExitAsync(TimeSpan limit)
     {
         await _process.WaitForExitAsync().WaitAsync(limit);
         return _process.ExitCode;

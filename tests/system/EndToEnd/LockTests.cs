@@ -19,7 +19,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         await StartAsync();
         var counter = new GuardedCounter();
         using var stop = new CancellationTokenSource();
-        Task[] clients = [.. Cluster.Nodes.SelectMany(node => Enumerable.Range(0, ClientsPerNode).Select(_ => CountAsync(node, counter, stop.Token)))];
+        Task[] clients = [.. Cluster.Nodes.SelectMany(node => Enumerable.Range(0, ClientsPerNode).Select(_ => IncrementUnderLockAsync(node, counter, stop.Token)))];
         await WaitForProgressAsync(counter, "at first");
 
         Node(1).Daemon.Pause();
@@ -38,7 +38,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         await stop.CancelAsync();
         await Task.WhenAll(clients);
         Assert.Empty(counter.Violations);
-        Assert.Equal(counter.Acknowledged, counter.Value);
+        Assert.Equal(counter.AcknowledgedIncrementCount, counter.Value);
     }
 
     [RootFact]
@@ -48,7 +48,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         using var first = StartLockRun(1);
         await Eventually.HoldsAsync("a holder", WaitTimeout, () => first.Timestamps.Count > 0);
         using var second = StartLockRun(2);
-        await Eventually.HoldsAsync("a waiting command", WaitTimeout, () => Command.Run(DaemonProgram.Cli, "lock", "list", "orders", "--json", "--socket", Node(3).SocketPath).Contains("\"waiting\":[{", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("a waiting command", WaitTimeout, () => ExternalCommand.Run(ExecutablesUnderTest.CliPath, "lock", "list", "orders", "--json", "--socket", Node(3).SocketPath).Contains("\"waiting\":[{", StringComparison.Ordinal));
         Assert.Empty(second.Timestamps);
 
         first.Kill();
@@ -57,14 +57,14 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         second.Pause();
         await AssertHandoverAsync(second, third, "mbr was frozen");
         second.Resume();
-        Assert.Equal(75, await second.ExitAsync(WaitTimeout));
+        Assert.Equal(75, await second.WaitForExitAsync(WaitTimeout));
         using var fourth = StartLockRun(2);
-        third.KillGuard();
+        third.KillSupervisorProcess();
         await AssertHandoverAsync(third, fourth, "the guard process was killed");
         using var last = StartLockRun(3);
         Node(2).Daemon.Pause();
         await AssertHandoverAsync(fourth, last, "the daemon was frozen");
-        Assert.Equal(75, await fourth.ExitAsync(WaitTimeout));
+        Assert.Equal(75, await fourth.WaitForExitAsync(WaitTimeout));
         Node(2).Daemon.Resume();
     }
 
@@ -83,7 +83,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually.HoldsAsync($"ten critical sections {when}", WaitTimeout, () => counter.Value >= before + 10, () => $"{counter.Value - before}");
     }
 
-    private static async Task CountAsync(ClusterNode node, GuardedCounter counter, CancellationToken cancellationToken)
+    private static async Task IncrementUnderLockAsync(ClusterNode node, GuardedCounter counter, CancellationToken cancellationToken)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = node.SocketPath, ReconnectFor = Timeout.InfiniteTimeSpan, CallTimeout = TimeSpan.FromSeconds(1) });
         while (!cancellationToken.IsCancellationRequested)
@@ -91,7 +91,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
             try
             {
                 await using var held = await client.Locks.AcquireAsync("counter", cancellationToken);
-                await counter.CountAsync(held);
+                await counter.IncrementAsync(held);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -105,32 +105,32 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
     {
         private readonly Lock _gate = new();
         private readonly List<string> _violations = [];
-        private ulong _lastToken;
+        private ulong _lastFencingToken;
         private HeldLock? _currentHolder;
 
         public int Value { get; private set; }
 
-        public int Acknowledged { get; private set; }
+        public int AcknowledgedIncrementCount { get; private set; }
 
         public IReadOnlyList<string> Violations => _violations;
 
-        public async Task CountAsync(HeldLock held)
+        public async Task IncrementAsync(HeldLock held)
         {
             int seen;
             lock (_gate)
             {
                 if (_currentHolder is { IsHeld: true } other && held.IsHeld) _violations.Add($"token {held.FencingToken} entered the critical section while token {other.FencingToken} was still in it");
-                if (held.FencingToken < _lastToken) return;   // The lock was lost before this point.
-                (_currentHolder, _lastToken, seen) = (held, held.FencingToken, Value);
+                if (held.FencingToken < _lastFencingToken) return;   // The lock was lost before this point.
+                (_currentHolder, _lastFencingToken, seen) = (held, held.FencingToken, Value);
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(2)).WaitAsync(held.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
             {
                 if (_currentHolder == held) _currentHolder = null;
-                if (!held.IsHeld || held.FencingToken < _lastToken) return;   // The lock was lost during the delay.
+                if (!held.IsHeld || held.FencingToken < _lastFencingToken) return;   // The lock was lost during the delay.
                 Value = seen + 1;
-                Acknowledged++;
+                AcknowledgedIncrementCount++;
             }
         }
     }

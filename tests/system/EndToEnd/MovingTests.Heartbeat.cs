@@ -13,17 +13,17 @@ public sealed partial class MovingTests
     [Trait("Depth", "system")]
     public async Task Migration_from_running_heartbeat_and_rollback_work_as_documented()
     {
-        using var pair = new ManualHosts(["clustnode1", "clustnode2"], output.WriteLine, hasLegacyProducts: true);
-        var blocks = ManualHosts.ReadCodeBlocks("from-heartbeat.md").Select(static block => block with { Text = block.Text.Replace("keepalive 2", "keepalive 500ms", StringComparison.Ordinal).Replace("deadtime 10", "deadtime 4", StringComparison.Ordinal).Replace("initdead 60", "initdead 5", StringComparison.Ordinal) }).ToList();
+        using var pair = new DocumentationTestHosts(["clustnode1", "clustnode2"], output.WriteLine, hasLegacyProducts: true);
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("from-heartbeat.md").Select(static block => block with { Text = block.Text.Replace("keepalive 2", "keepalive 500ms", StringComparison.Ordinal).Replace("deadtime 10", "deadtime 4", StringComparison.Ordinal).Replace("initdead 60", "initdead 5", StringComparison.Ordinal) }).ToList();
         foreach (var machine in (string[])["clustnode1", "clustnode2"])
         {
-            pair.Write(machine, "/etc/init.d/httpd", InitScript, Executable);
-            pair.Write(machine, "/etc/ha.d/authkeys", "auth 1\n1 sha1 secret\n");
+            pair.WriteFile(machine, "/etc/init.d/httpd", InitScript, ExecutableFileMode);
+            pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 sha1 secret\n");
         }
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.RunBlockAsync(block);
         foreach (var machine in (string[])["clustnode1", "clustnode2"]) await pair.RunAsync(machine, "systemctl enable --now heartbeat");
-        Task WaitUntilHeartbeatServesAsync() => Eventually.HoldsAsync("heartbeat runs the service", HeartbeatStartTimeout, () => pair.HasAddress("clustnode1", Address) && !pair.HasAddress("clustnode2", Address) && RunsOnlyOn(pair, "httpd", "clustnode1", "clustnode2"));
+        Task WaitUntilHeartbeatServesAsync() => Eventually.HoldsAsync("heartbeat runs the service", HeartbeatStartTimeout, () => pair.HasAddress("clustnode1", VirtualIp) && !pair.HasAddress("clustnode2", VirtualIp) && RunsOnlyOn(pair, "httpd", "clustnode1", "clustnode2"));
         await WaitUntilHeartbeatServesAsync();
 
         foreach (var block in blocks.Where(static block => block.File is null && block.Section != RollbackSection)) await pair.RunBlockAsync(block);

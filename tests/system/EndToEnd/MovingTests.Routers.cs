@@ -28,11 +28,11 @@ public sealed partial class MovingTests
 
     /// <summary>Runs a migration guide and its rollback on two hosts. The first host is the preferred owner of the virtual IP.</summary>
     /// <param name="startLegacyProduct">Starts the legacy product on both hosts, after the guide's files have been installed.</param>
-    private async Task MigrateAndRollBackAsync(string document, string first, string second, Func<ManualHosts, Task> startLegacyProduct)
+    private async Task MigrateAndRollBackAsync(string document, string first, string second, Func<DocumentationTestHosts, Task> startLegacyProduct)
     {
-        using var pair = new ManualHosts([first, second], output.WriteLine, hasLegacyProducts: true);
-        var blocks = ManualHosts.ReadCodeBlocks(document);
-        Task WaitUntilFirstIsSoleOwnerAsync() => Eventually.HoldsAsync($"only {first} has the virtual IP", WaitTimeout, () => pair.HasAddress(first, Address) && !pair.HasAddress(second, Address));
+        using var pair = new DocumentationTestHosts([first, second], output.WriteLine, hasLegacyProducts: true);
+        var blocks = DocumentationTestHosts.ReadCodeBlocks(document);
+        Task WaitUntilFirstIsSoleOwnerAsync() => Eventually.HoldsAsync($"only {first} has the virtual IP", WaitTimeout, () => pair.HasAddress(first, VirtualIp) && !pair.HasAddress(second, VirtualIp));
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.RunBlockAsync(block);
         await startLegacyProduct(pair);
@@ -67,11 +67,11 @@ public sealed partial class MovingTests
     /// Counts how often both hosts had the virtual IP at once. The address may move between two queries, so an overlap counts only if
     /// the first host has the address both before and after the query of the second.
     /// </summary>
-    private static async Task<int> CountOverlapsAsync(ManualHosts pair, string one, string other, CancellationToken cancellationToken)
+    private static async Task<int> CountOverlapsAsync(DocumentationTestHosts pair, string one, string other, CancellationToken cancellationToken)
     {
         var times = 0;
         for (; !cancellationToken.IsCancellationRequested; await Task.Delay(PollInterval, CancellationToken.None))
-            if (pair.HasAddress(one, Address) && pair.HasAddress(other, Address) && pair.HasAddress(one, Address)) times++;
+            if (pair.HasAddress(one, VirtualIp) && pair.HasAddress(other, VirtualIp) && pair.HasAddress(one, VirtualIp)) times++;
         return times;
     }
 }

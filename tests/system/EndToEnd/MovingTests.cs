@@ -8,8 +8,8 @@ namespace Membership.EndToEnd;
 /// <summary>Runs the guides for migrating from other products from start to finish, and tests the migrated pair under host and network failures.</summary>
 public sealed partial class MovingTests(ITestOutputHelper output)
 {
-    private const string Address = "10.0.0.100";
-    private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const string VirtualIp = "10.0.0.100";
+    private const UnixFileMode ExecutableFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>An init script in the style of the old heartbeat tutorials. It logs each start and stop of its service.</summary>
@@ -43,14 +43,14 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     [RootFact]
     public async Task Classic_heartbeat_pair_migrates_as_documented_and_survives_host_and_link_failures()
     {
-        using var pair = new ManualHosts(["clustnode1", "clustnode2"], output.WriteLine);
+        using var pair = new DocumentationTestHosts(["clustnode1", "clustnode2"], output.WriteLine);
         foreach (var machine in (string[])["clustnode1", "clustnode2"])
         {
-            pair.Write(machine, "/etc/init.d/httpd", InitScript, Executable);
-            pair.Write(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
+            pair.WriteFile(machine, "/etc/init.d/httpd", InitScript, ExecutableFileMode);
+            pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
         }
 
-        var blocks = ManualHosts.ReadCodeBlocks("from-heartbeat.md");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("from-heartbeat.md");
         foreach (var block in blocks.Where(static block => block.Section != "The way back"))
             await pair.RunBlockAsync(block with { Text = block.Text.Replace("keepalive 2", "keepalive 200ms", StringComparison.Ordinal).Replace("deadtime 10", "deadtime 1", StringComparison.Ordinal).Replace("initdead 60", "initdead 3", StringComparison.Ordinal) });
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
@@ -81,18 +81,18 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     [RootFact]
     [Trait("Depth", "system")]
     public Task Migrated_pair_with_a_witness_never_runs_a_service_twice_during_failures() => Task.WhenAll(
-        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", Address, "httpd"))),
-        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", Address, "mysql"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
+        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", VirtualIp, "httpd"))),
+        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", VirtualIp, "mysql"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
 
     private async Task TestFailuresWithWitnessAsync(params ResourceGroup[] groups)
     {
-        using var pair = new ManualHosts(["node1", "node2", "witness"], output.WriteLine);
+        using var pair = new DocumentationTestHosts(["node1", "node2", "witness"], output.WriteLine);
         foreach (var machine in (string[])["node1", "node2"])
         {
-            foreach (var service in groups.SelectMany(static group => group.Services)) pair.Write(machine, $"/etc/init.d/{service}", InitScript, Executable);
-            pair.Write(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
-            pair.Write(machine, "/etc/ha.d/ha.cf", "keepalive 200ms\ndeadtime 1\nucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n");
-            pair.Write(machine, "/etc/ha.d/haresources", string.Concat(groups.Select(static group => $"{group.PreferredNode} {group.Address} {string.Join(' ', group.Services)}\n")));
+            foreach (var service in groups.SelectMany(static group => group.Services)) pair.WriteFile(machine, $"/etc/init.d/{service}", InitScript, ExecutableFileMode);
+            pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
+            pair.WriteFile(machine, "/etc/ha.d/ha.cf", "keepalive 200ms\ndeadtime 1\nucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n");
+            pair.WriteFile(machine, "/etc/ha.d/haresources", string.Concat(groups.Select(static group => $"{group.PreferredNode} {group.Address} {string.Join(' ', group.Services)}\n")));
         }
 
         await pair.RunAsync("node1", $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; sed -i 's|^quorum:.*|{WitnessQuorumConfiguration}|; s/, split: serve-both//' /etc/membership/membership.yaml");
@@ -123,24 +123,24 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         static string Other(string machine) => machine == "node1" ? "node2" : "node1";
     }
 
-    private static Task WaitForSoleOwnerAsync(ManualHosts pair, string owner, string other) =>
-        Eventually.HoldsAsync($"only {owner} runs the service", WaitTimeout, () => pair.HasAddress(owner, Address) && !pair.HasAddress(other, Address) && RunsOnlyOn(pair, "httpd", owner, other));
+    private static Task WaitForSoleOwnerAsync(DocumentationTestHosts pair, string owner, string other) =>
+        Eventually.HoldsAsync($"only {owner} runs the service", WaitTimeout, () => pair.HasAddress(owner, VirtualIp) && !pair.HasAddress(other, VirtualIp) && RunsOnlyOn(pair, "httpd", owner, other));
 
-    private static bool RunsOnlyOn(ManualHosts pair, string service, string owner, string other) => IsRunning(pair, service, owner) && !IsRunning(pair, service, other);
+    private static bool RunsOnlyOn(DocumentationTestHosts pair, string service, string owner, string other) => IsRunning(pair, service, owner) && !IsRunning(pair, service, other);
 
-    private static bool IsRunning(ManualHosts pair, string service, string machine) => pair.ReadLines(machine, $"/run/{service}.pid").Count > 0;
+    private static bool IsRunning(DocumentationTestHosts pair, string service, string machine) => pair.ReadLines(machine, $"/run/{service}.pid").Count > 0;
 
     /// <summary>Simulates a power loss, and logs the stop of each running service, which the init script can no longer do.</summary>
-    private static void PowerOff(ManualHosts pair, string machine, params string[] services)
+    private static void PowerOff(DocumentationTestHosts pair, string machine, params string[] services)
     {
         var now = File.ReadAllText("/proc/uptime").Split(' ')[0];
         string[] ran = [.. services.Where(service => IsRunning(pair, service, machine))];
         pair.PowerOff(machine);
-        foreach (var service in ran) pair.Write(machine, $"/var/lib/{service}", string.Join('\n', pair.ReadLines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
+        foreach (var service in ran) pair.WriteFile(machine, $"/var/lib/{service}", string.Join('\n', pair.ReadLines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
     }
 
     /// <summary>Asserts from the start and stop logs that a service never ran on two hosts at once.</summary>
-    private static void AssertSingleOwner(ManualHosts pair, string service, params string[] machines)
+    private static void AssertSingleOwner(DocumentationTestHosts pair, string service, params string[] machines)
     {
         var runs = machines.SelectMany(machine => pair.ReadLines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
             Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue))).OrderBy(static run => run.From).ToList();

@@ -20,11 +20,11 @@ public sealed class NodeListChangeTests
     public async Task Partly_deployed_node_list_leaves_one_quorate_partition_and_a_reload_completes_the_change(int before, int after, int restarted, int firstNodeVotes)
     {
         await using var cluster = new LoopbackCluster(nodes: Math.Max(before, after), timing: "fast");
-        cluster.Configure([.. Enumerable.Range(1, before)]);
+        cluster.RewriteConfiguration([.. Enumerable.Range(1, before)]);
         foreach (var node in Enumerable.Range(1, before)) cluster.Start(node);
         await cluster.WaitForQuorateViewAsync();
 
-        cluster.Configure(Enumerable.Range(1, after), firstNodeVotes);
+        cluster.RewriteConfiguration(Enumerable.Range(1, after), firstNodeVotes);
         foreach (var node in Enumerable.Range(1, restarted)) cluster.Kill(node);
         foreach (var node in Enumerable.Range(before + 1, Math.Max(0, after - before)).Concat(Enumerable.Range(1, restarted))) cluster.Start(node);
         await WaitForSingleQuorumAsync(cluster, before);
@@ -38,29 +38,29 @@ public sealed class NodeListChangeTests
     public async Task Rolling_restart_adds_a_fourth_node_without_losing_messages()
     {
         await using var cluster = new LoopbackCluster(nodes: 4, timing: "fast");
-        cluster.Configure(1, 2, 3);
+        cluster.RewriteConfiguration(1, 2, 3);
         foreach (var node in new[] { 1, 2, 3 }) cluster.Start(node);
         await cluster.WaitForQuorateViewAsync();
-        cluster.Configure(1, 2, 3, 4);
+        cluster.RewriteConfiguration(1, 2, 3, 4);
 
-        await using (var load = cluster.Load(2, perSecond: 200))
+        await using (var load = cluster.StartLoad(2, perSecond: 200))
         {
             await RestartAsync(cluster, 1);
             await RestartAsync(cluster, 3);
             await load.StopAsync();
-            Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Rejected, load.Error));
+            Assert.Equal((load.SentCount, 0, null), (load.DeliveredCount, load.RejectedCount, load.Error));
         }
 
-        await using (var load = cluster.Load(1, perSecond: 200))
+        await using (var load = cluster.StartLoad(1, perSecond: 200))
         {
             await RestartAsync(cluster, 2);
             cluster.Start(4);
             await cluster.WaitForQuorateViewAsync();
             await load.StopAsync();
-            Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Rejected, load.Error));
+            Assert.Equal((load.SentCount, 0, null), (load.DeliveredCount, load.RejectedCount, load.Error));
         }
 
-        Assert.All(await cluster.StatusesAsync(), status => Assert.Equal((4UL, ""), (status!.VotesExpected, status.ConfigurationWaits)));   // Not null, because all nodes are in the view.
+        Assert.All(await cluster.GetAllStatusesAsync(), status => Assert.Equal((4UL, ""), (status!.VotesExpected, status.ConfigurationWaits)));   // Not null, because all nodes are in the view.
     }
 
     private static async Task RestartAsync(LoopbackCluster cluster, int node)
@@ -75,14 +75,14 @@ public sealed class NodeListChangeTests
     /// <summary>Waits until nodes 1 to <paramref name="nodes"/> have quorum together. Fails if two disjoint views ever have quorum at the same time.</summary>
     private static Task WaitForSingleQuorumAsync(LoopbackCluster cluster, int nodes) => Eventually.HoldsAsync($"the first {nodes} nodes have quorum together", WaitTimeout, async () =>
     {
-        var views = (await cluster.StatusesAsync()).OfType<GetStatusResponse>().Where(static status => status.Quorate).Select(static status => status.View.Members.Select(static member => (int)member.Node).ToHashSet()).ToList();
+        var views = (await cluster.GetAllStatusesAsync()).OfType<GetStatusResponse>().Where(static status => status.Quorate).Select(static status => status.View.Members.Select(static member => (int)member.Node).ToHashSet()).ToList();
         Assert.True(views.All(one => views.All(one.Overlaps)), $"split brain: two partitions have quorum\n{cluster.Log}");
         return views.Count >= nodes && views.All(view => view.IsSupersetOf(Enumerable.Range(1, nodes)));
     }, () => cluster.Log);
 
     private static async Task ReloadAsync(LoopbackCluster cluster, int node)
     {
-        using var channel = Grpc.Unix.UnixChannel.Open(cluster.Socket(node));
+        using var channel = Grpc.Unix.UnixChannel.Open(cluster.GetSocketPath(node));
         var response = await new AdminService.AdminServiceClient(channel).ReloadAsync(new ReloadRequest { Apply = true, Everywhere = true });
         Assert.Empty(response.Mistakes);
     }

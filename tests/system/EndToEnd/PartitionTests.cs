@@ -20,14 +20,14 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Unplugged_node_loses_quorum_while_the_majority_keeps_it_and_rejoins_when_reconnected()
     {
-        await StartAsync(new ClusterPlan { Links = 2 });
+        await StartAsync(new NamespaceClusterOptions { LinkCount = 2 });
 
-        Cluster.Network.SetCables(3, plugged: false);
+        Cluster.Network.SetAllLinksPlugged(3, plugged: false);
         await Cluster.WaitForViewAsync(DetectionTimeout, NodesOf(1, 2));
         await Cluster.WaitForViewAsync(DetectionTimeout, Node(3));
         var majority = await Node(1).Api.GetStatusAsync();
         var minority = await Node(3).Api.GetStatusAsync();
-        Cluster.Network.SetCables(3, plugged: true);
+        Cluster.Network.SetAllLinksPlugged(3, plugged: true);
         await Cluster.WaitForViewAsync(HealTimeout);
 
         Assert.Equal((true, false), (majority.Quorate, minority.Quorate));
@@ -37,20 +37,20 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Failure_of_one_of_two_links_causes_no_view_change()
     {
-        await StartAsync(new ClusterPlan { Links = 2 });
-        var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
-        await using var load = new RingLoad(Node(1), perSecond: 200, sizeBytes: 200);
+        await StartAsync(new NamespaceClusterOptions { LinkCount = 2 });
+        var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
+        await using var load = new RingLoadGenerator(Node(1), perSecond: 200, sizeBytes: 200);
 
-        Cluster.Network.SetCable(3, link: 0, plugged: false);
+        Cluster.Network.SetLinkPlugged(3, link: 0, plugged: false);
         await Eventually.HoldsAsync("the first link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(0, LinkState.Down));
-        Cluster.Network.SetCable(3, link: 0, plugged: true);
+        Cluster.Network.SetLinkPlugged(3, link: 0, plugged: true);
         await Eventually.HoldsAsync("the first link up again", HealTimeout, () => HasLinkStateAsync(0, LinkState.Up));
-        Cluster.Network.SetCable(3, link: 1, plugged: false);
+        Cluster.Network.SetLinkPlugged(3, link: 1, plugged: false);
         await Eventually.HoldsAsync("the second link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(1, LinkState.Down));
         await load.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
-        Assert.Equal((load.Sent, 0), (load.Delivered, load.Rejected));
+        Assert.Equal((load.SentCount, 0), (load.DeliveredCount, load.RejectedCount));
         HistoryAssert.InvariantsHold(recorders);
     }
 
@@ -58,7 +58,7 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Even_split_of_four_nodes_leaves_no_quorum_and_merges_after_healing()
     {
-        await StartAsync(new ClusterPlan { Nodes = 4 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 4 });
 
         foreach (var left in new[] { 1, 2 })
             foreach (var right in new[] { 3, 4 }) Cluster.Network.BlockTraffic(left, right);
@@ -104,15 +104,15 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         await Cluster.WaitForViewAsync(SettleTimeout, NodesOf(1, 3));
         await Cluster.WaitForViewAsync(SettleTimeout, Node(2));
         await settled;
-        var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
-        await using var load = new RingLoad(Node(1), perSecond: 50, sizeBytes: 100);
+        var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
+        await using var load = new RingLoadGenerator(Node(1), perSecond: 50, sizeBytes: 100);
 
         await Task.Delay(StabilityWindow);
         await load.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
         Assert.Null(load.Error);
-        Assert.Equal(load.Sent, load.Delivered);
+        Assert.Equal(load.SentCount, load.DeliveredCount);
     }
 
     private async Task<bool> HasLinkStateAsync(int link, LinkState state) =>

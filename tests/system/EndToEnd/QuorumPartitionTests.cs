@@ -17,19 +17,19 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     private const int StartupTestTimeoutMilliseconds = 600_000;
 
     /// <summary>The step between tested partition times: 1 in the system tests, otherwise 10. The simulator suite start-split always covers all of them, in virtual time.</summary>
-    private static readonly int StepIncrement = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 1 : 10;
+    private static readonly int PartitionTimeStride = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 1 : 10;
 
     [RootFact]
     public async Task Partition_of_three_nodes_keeps_quorum_and_partition_of_two_loses_it()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
         StartRecording();
 
         Cluster.Network.Partition([1, 2, 3], [4, 5]);
         await WaitForQuorumAsync(quorate: [1, 2, 3], inquorate: [4, 5]);
 
-        AssertQuorumStatus(1, Quorate, missing: ["n4", "n5"]);
-        AssertQuorumStatus(4, NotQuorate, missing: ["n1", "n2", "n3"]);
+        AssertQuorumStatus(1, QuorateExitCode, missing: ["n4", "n5"]);
+        AssertQuorumStatus(4, NotQuorateExitCode, missing: ["n1", "n2", "n3"]);
         Cluster.Network.Heal();
         await WaitForQuorumAsync(quorate: [1, 2, 3, 4, 5], inquorate: []);
         await AssertNoSplitBrainAsync();
@@ -39,14 +39,14 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     [RootFact]
     public async Task Even_split_without_tie_breaker_leaves_no_partition_with_quorum()
     {
-        await StartAsync(new ClusterPlan { Nodes = 4 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 4 });
         StartRecording();
 
         Cluster.Network.Partition([1, 2], [3, 4]);
         await WaitForQuorumAsync(quorate: [], inquorate: [1, 2, 3, 4]);
 
-        AssertQuorumStatus(1, NotQuorate, missing: ["n3", "n4"]);
-        AssertQuorumStatus(4, NotQuorate, missing: ["n1", "n2"]);
+        AssertQuorumStatus(1, NotQuorateExitCode, missing: ["n3", "n4"]);
+        AssertQuorumStatus(4, NotQuorateExitCode, missing: ["n1", "n2"]);
         await AssertNoSplitBrainAsync();
     }
 
@@ -54,15 +54,15 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     [RootFact]
     public async Task Even_split_with_tie_breaker_gives_quorum_to_the_partition_with_the_lowest_node()
     {
-        await StartAsync(new ClusterPlan { Nodes = 4, Quorum = "{ mode: majority, tie_breaker: lowest }" });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 4, Quorum = "{ mode: majority, tie_breaker: lowest }" });
         await WaitUntilAllQuorateAsync(4);
         StartRecording();
 
         Cluster.Network.Partition([1, 3], [2, 4]);
         await WaitForQuorumAsync(quorate: [1, 3], inquorate: [2, 4]);
 
-        AssertQuorumStatus(3, Quorate, missing: ["n2", "n4"]);
-        AssertQuorumStatus(2, NotQuorate, missing: ["n1", "n3"]);
+        AssertQuorumStatus(3, QuorateExitCode, missing: ["n2", "n4"]);
+        AssertQuorumStatus(2, NotQuorateExitCode, missing: ["n1", "n3"]);
         await AssertNoSplitBrainAsync();
     }
 
@@ -70,20 +70,20 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     [RootFact]
     public async Task Three_way_split_gives_quorum_only_to_a_partition_with_a_majority()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
         StartRecording();
 
         Cluster.Network.Partition([1, 2], [3, 4], [5]);
         await WaitForQuorumAsync(quorate: [], inquorate: [1, 2, 3, 4, 5]);
-        AssertQuorumStatus(1, NotQuorate, missing: ["n3", "n4", "n5"]);
-        AssertQuorumStatus(3, NotQuorate, missing: ["n1", "n2", "n5"]);
-        AssertQuorumStatus(5, NotQuorate, missing: ["n1", "n2", "n3", "n4"]);
+        AssertQuorumStatus(1, NotQuorateExitCode, missing: ["n3", "n4", "n5"]);
+        AssertQuorumStatus(3, NotQuorateExitCode, missing: ["n1", "n2", "n5"]);
+        AssertQuorumStatus(5, NotQuorateExitCode, missing: ["n1", "n2", "n3", "n4"]);
         Cluster.Network.Heal();
         await WaitForQuorumAsync(quorate: [1, 2, 3, 4, 5], inquorate: []);
 
         Cluster.Network.Partition([1], [3], [2, 4, 5]);
         await WaitForQuorumAsync(quorate: [2, 4, 5], inquorate: [1, 3]);
-        AssertQuorumStatus(5, Quorate, missing: ["n1", "n3"]);
+        AssertQuorumStatus(5, QuorateExitCode, missing: ["n1", "n3"]);
         await AssertNoSplitBrainAsync();
     }
 
@@ -91,21 +91,21 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     [RootFact]
     public async Task Two_nodes_without_a_witness_both_lose_quorum_when_partitioned()
     {
-        await StartAsync(new ClusterPlan { Nodes = 2 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 2 });
         StartRecording();
 
         Cluster.Network.Partition([1], [2]);
         await WaitForQuorumAsync(quorate: [], inquorate: [1, 2]);
 
-        AssertQuorumStatus(1, NotQuorate, missing: ["n2"]);
-        AssertQuorumStatus(2, NotQuorate, missing: ["n1"]);
+        AssertQuorumStatus(1, NotQuorateExitCode, missing: ["n2"]);
+        AssertQuorumStatus(2, NotQuorateExitCode, missing: ["n1"]);
         await AssertNoSplitBrainAsync();
     }
 
     [RootFact]
     public async Task Two_node_mode_keeps_quorum_in_both_partitions_and_the_split_brain_check_detects_it()
     {
-        await StartAsync(new ClusterPlan { Nodes = 2, Quorum = "{ mode: two-node }" });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 2, Quorum = "{ mode: two-node }" });
         await WaitUntilAllQuorateAsync(2);
         StartRecording();
 
@@ -134,11 +134,11 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     /// </summary>
     private async Task PartitionDuringStartupAsync(int first, int end)
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
         StartRecording();
         await WaitForQuorumAsync(quorate: [1, 2, 3, 4, 5], inquorate: []);
         await KillAllAsync();
-        for (var step = first; step < end; step += StepIncrement)
+        for (var step = first; step < end; step += PartitionTimeStride)
         {
             var started = Stopwatch.GetTimestamp();
             foreach (var node in Cluster.Nodes) node.Start();

@@ -10,10 +10,10 @@ namespace Membership.EndToEnd;
 public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>Exit codes of <c>mbr quorum status</c>.</summary>
-    protected const int Quorate = 0;
+    protected const int QuorateExitCode = 0;
 
-    /// <inheritdoc cref="Quorate"/>
-    protected const int NotQuorate = 2;
+    /// <inheritdoc cref="QuorateExitCode"/>
+    protected const int NotQuorateExitCode = 2;
 
     /// <summary>The time within which views and quorum states stabilize, even on a busy host.</summary>
     protected static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(12);
@@ -50,7 +50,7 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Runs <c>mbr quorum status</c> on a node, and asserts its exit code and the nodes that it reports as missing.</summary>
     protected void AssertQuorumStatus(int node, int code, string[] missing)
     {
-        var result = Command.Execute(DaemonProgram.Cli, "quorum", "status", "--json", "--socket", Node(node).SocketPath);
+        var result = ExternalCommand.Execute(ExecutablesUnderTest.CliPath, "quorum", "status", "--json", "--socket", Node(node).SocketPath);
         Output.WriteLine($"n{node}: exit {result.Code}: {result.Output.Trim()} {result.Error.Trim()}");
 
         Assert.Equal(code, result.Code);

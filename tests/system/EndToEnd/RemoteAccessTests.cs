@@ -19,27 +19,27 @@ namespace Membership.EndToEnd;
 /// <summary>Tests access control with real users, certificates and network failures, and runs the commands in docs/operating/security.md as written.</summary>
 public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string Nobody = "65534";
-    private const int Denied = 5;
+    private const string NobodyUserId = "65534";
+    private const int PermissionDeniedExitCode = 5;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [RootFact("setpriv")]
     public async Task Local_user_gets_the_role_granted_to_the_user_or_group_and_is_otherwise_denied()
     {
-        await StartAsync(new ClusterPlan { Nodes = 1, ExtraConfiguration = $"api: {{ roles: {{ read: [\"user:{Nobody}\"], operate: [\"group:4712\"] }} }}\n" });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 1, ExtraConfiguration = $"api: {{ roles: {{ read: [\"user:{NobodyUserId}\"], operate: [\"group:4712\"] }} }}\n" });
         GrantAccessToOtherUsers(Cluster.Folder);
 
-        var named = WhoAmI(Nobody, Nobody);
+        var named = WhoAmI(NobodyUserId, NobodyUserId);
         var grouped = WhoAmI("4711", "4711", "--groups=4712");
         var unnamed = WhoAmI("4711", "4711");
-        File.WriteAllText(Cluster.ConfigurationPath, File.ReadAllText(Cluster.ConfigurationPath).Replace($"\"user:{Nobody}\"", "", StringComparison.Ordinal));
-        Command.Run("kill", "-HUP", Node(1).Daemon.Id.ToString(CultureInfo.InvariantCulture));
-        await Eventually.HoldsAsync("user 65534 has lost its role", WaitTimeout, () => WhoAmI(Nobody, Nobody).Code == Denied);
+        File.WriteAllText(Cluster.ConfigurationPath, File.ReadAllText(Cluster.ConfigurationPath).Replace($"\"user:{NobodyUserId}\"", "", StringComparison.Ordinal));
+        ExternalCommand.Run("kill", "-HUP", Node(1).Daemon.ProcessId.ToString(CultureInfo.InvariantCulture));
+        await Eventually.HoldsAsync("user 65534 has lost its role", WaitTimeout, () => WhoAmI(NobodyUserId, NobodyUserId).Code == PermissionDeniedExitCode);
 
         Assert.True(named.Code == 0, named.Error);
         Assert.Contains("\"role\":\"read\"", named.Output, StringComparison.Ordinal);
         Assert.Contains("\"role\":\"operate\"", grouped.Output, StringComparison.Ordinal);
-        Assert.Equal(Denied, unnamed.Code);
+        Assert.Equal(PermissionDeniedExitCode, unnamed.Code);
         Assert.Contains("requires the role read; you are uid:4711", unnamed.Error, StringComparison.Ordinal);
         Assert.Contains("audit: uid:4711", Node(1).Daemon.Log, StringComparison.Ordinal);
     }
@@ -47,28 +47,28 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact("setpriv")]
     public async Task Without_configured_roles_other_users_get_permission_denied_on_the_socket()
     {
-        await StartAsync(new ClusterPlan { Nodes = 1 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
         GrantAccessToOtherUsers(Cluster.Folder);
 
-        var closed = WhoAmI(Nobody, Nobody);
+        var closed = WhoAmI(NobodyUserId, NobodyUserId);
 
-        Assert.Equal(Denied, closed.Code);
+        Assert.Equal(PermissionDeniedExitCode, closed.Code);
         Assert.Contains("\"code\":\"MB1203\"", closed.Error, StringComparison.Ordinal);
         Assert.Contains($"cannot reach the daemon at {Node(1).SocketPath}: permission denied", closed.Error, StringComparison.Ordinal);
-        Assert.Contains($"uid {Nobody}", closed.Error, StringComparison.Ordinal);
+        Assert.Contains($"uid {NobodyUserId}", closed.Error, StringComparison.Ordinal);
     }
 
     [Trait("Depth", "system")]
     [RootFact("openssl ss")]
     public async Task Connection_to_an_unreachable_client_closes_within_five_seconds_but_an_idle_one_stays_open()
     {
-        Prepare(new ClusterPlan { Nodes = 1, ExternalHosts = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\" }\n" });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExternalHostCount = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\" }\n" });
         IssueCertificates("client");
         Node(1).Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
         var tls = Path.Combine(Cluster.Folder, "tls");
         using var client = Process.Start(new ProcessStartInfo(
-            "ip", ["netns", "exec", Cluster.Network.Namespace(VirtualNetwork.FirstExternalHost), "openssl", "s_client", "-tls1_3", "-alpn", "h2", "-quiet",
+            "ip", ["netns", "exec", Cluster.Network.GetNamespaceName(VirtualNetwork.FirstExternalHost), "openssl", "s_client", "-tls1_3", "-alpn", "h2", "-quiet",
                 "-CAfile", $"{tls}/ca.pem", "-cert", $"{tls}/client.pem", "-key", $"{tls}/client.key", "-connect", "10.98.0.1:7801"])
         {
             RedirectStandardInput = true,
@@ -81,7 +81,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
             var idleFrom = Stopwatch.GetTimestamp();
             await Eventually.HoldsAsync("eight idle seconds have passed", WaitTimeout, () => CountEstablishedConnections() == 1 ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8) : throw new InvalidOperationException("an idle connection was closed"));
 
-            Cluster.Network.SetCables(VirtualNetwork.FirstExternalHost, plugged: false);
+            Cluster.Network.SetAllLinksPlugged(VirtualNetwork.FirstExternalHost, plugged: false);
             var took = await Eventually.HoldsAsync("the connection is gone", WaitTimeout, () => CountEstablishedConnections() == 0);
 
             Assert.InRange(took.TotalSeconds, 1, 7);   // Five seconds, plus the polling and probe intervals.
@@ -96,7 +96,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact]
     public async Task Unplugged_remote_client_is_removed_from_its_group_within_five_seconds()
     {
-        await AssertUnreachableClientLeavesGroupAsync(isBusy: false, () => Cluster.Network.SetCables(VirtualNetwork.FirstExternalHost, plugged: false));
+        await AssertUnreachableClientLeavesGroupAsync(isBusy: false, () => Cluster.Network.SetAllLinksPlugged(VirtualNetwork.FirstExternalHost, plugged: false));
     }
 
     [Trait("Depth", "system")]
@@ -109,7 +109,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact]
     public async Task Commands_in_the_security_manual_work_as_written()
     {
-        Prepare(new ClusterPlan { Nodes = 1, ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n" });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n" });
         var shell = new StringBuilder();
         var all = new StringBuilder();
         foreach (var line in ReadManualCommands())
@@ -121,7 +121,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
                 await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
                 shell.Clear();
             }
-            else shell.AppendLine(line == "systemctl reload membershipd" ? $"kill -HUP {Node(1).Daemon.Id}" : line);
+            else shell.AppendLine(line == "systemctl reload membershipd" ? $"kill -HUP {Node(1).Daemon.ProcessId}" : line);
             all.AppendLine(line);
         }
         var stdout = Run(shell.ToString());
@@ -129,7 +129,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal(6, Regex.Count(stdout, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
         Assert.Contains("yes: membership.v1.QuorumService/GetQuorum requires the role read", stdout, StringComparison.Ordinal);
         await Eventually.HoldsAsync("alice has lost her role", WaitTimeout, () =>
-            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key pki2/alice.key").Code == Denied);
+            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key pki2/alice.key").Code == PermissionDeniedExitCode);
         await Eventually.HoldsAsync("the certificate from the old CA is rejected", WaitTimeout, () =>
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key pki/alice.key").Error.StartsWith("MB1213", StringComparison.Ordinal));
         Assert.Contains("systemctl reload membershipd", all.ToString(), StringComparison.Ordinal);
@@ -138,7 +138,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact]
     public async Task Stopping_a_node_remotely_requires_the_operate_role()
     {
-        Prepare(new ClusterPlan { Nodes = 3, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n" });
+        Prepare(new NamespaceClusterOptions { NodeCount = 3, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n" });
         IssueCertificates("operator", "reader");
         foreach (var node in Cluster.Nodes) node.Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
@@ -149,7 +149,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         var stopped = Execute(BuildStopCommand("n2", 2, "operator"));
         Output.WriteLine($"{denied.Error}{other.Error}{stopped.Output}{stopped.Error}");
 
-        Assert.Equal(Denied, denied.Code);
+        Assert.Equal(PermissionDeniedExitCode, denied.Code);
         Assert.Contains("\"code\":\"MB1301\"", denied.Error, StringComparison.Ordinal);
         Assert.Contains("AdminService/Leave requires the role operate; you are cert:reader with the role read", denied.Error, StringComparison.Ordinal);
         Assert.Equal(64, other.Code);
@@ -166,7 +166,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     // Joins a local and a remote client to a group, then cuts the remote client's network while its stream is idle or busy.
     private async Task AssertUnreachableClientLeavesGroupAsync(bool isBusy, Action cut)
     {
-        Prepare(new ClusterPlan { Nodes = 1, ExternalHosts = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n" });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExternalHostCount = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n" });
         IssueCertificates("client");
         Node(1).Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
@@ -174,7 +174,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         using var remote = OpenExternalChannel("client");
         using var staying = await JoinAsync(local);
         using var leaving = await JoinAsync(remote);
-        while ((await NextAsync(staying)).Membership?.Members.Count != 2)
+        while ((await ReadNextEventAsync(staying)).Membership?.Members.Count != 2)
         {
             // Wait until both clients have joined.
         }
@@ -185,7 +185,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         cut();
         var from = Stopwatch.GetTimestamp();
         GroupMembership? change = null;
-        while (change is not { Left.Count: 1 }) change = (await NextAsync(staying)).Membership;
+        while (change is not { Left.Count: 1 }) change = (await ReadNextEventAsync(staying)).Membership;
         var took = Stopwatch.GetElapsedTime(from);
         await stop.CancelAsync();
         await sending;
@@ -205,7 +205,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         return call;
     }
 
-    private static async Task<GroupEvent> NextAsync(AsyncDuplexStreamingCall<GroupRequest, GroupResponse> session)
+    private static async Task<GroupEvent> ReadNextEventAsync(AsyncDuplexStreamingCall<GroupRequest, GroupResponse> session)
     {
         while (await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout))
         {
@@ -273,13 +273,13 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     private (int Code, string Output, string Error) Execute(string script)
     {
         var localScript = script.Replace("/etc/membership", Cluster.Folder, StringComparison.Ordinal).Replace("10.0.0.1", "10.98.0.1", StringComparison.Ordinal);
-        var daemon = DaemonProgram.Daemon;
-        return Command.Execute("ip", TimeSpan.FromSeconds(90), "netns", "exec", Cluster.Network.Namespace(1), "bash", "-euo", "pipefail", "-c",
-            $"cd '{Cluster.Folder}'; export MBR_DAEMON='{daemon}'; mbr() {{ '{DaemonProgram.Cli}' \"$@\"; }}\n{localScript}");
+        var daemon = ExecutablesUnderTest.DaemonPath;
+        return ExternalCommand.Execute("ip", TimeSpan.FromSeconds(90), "netns", "exec", Cluster.Network.GetNamespaceName(1), "bash", "-euo", "pipefail", "-c",
+            $"cd '{Cluster.Folder}'; export MBR_DAEMON='{daemon}'; mbr() {{ '{ExecutablesUnderTest.CliPath}' \"$@\"; }}\n{localScript}");
     }
 
     private static IEnumerable<string> ReadManualCommands() =>
-        from Match block in ShellBlock().Matches(File.ReadAllText(Path.Combine(DaemonProgram.RepositoryRoot, "docs/operating/security.md")))
+        from Match block in ShellBlock().Matches(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/security.md")))
         from line in block.Groups["commands"].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries)
         select line;
 
@@ -287,18 +287,18 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         $"mbr ca init --dir tls; mbr ca issue node --node --san {string.Join(' ', Cluster.Nodes.Select(node => VirtualNetwork.Address(node.Id)))} --dir tls\n"
         + string.Join('\n', clients.Select(client => $"mbr ca issue {client} --dir tls")));
 
-    private int CountEstablishedConnections() => Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(1), "ss", "-Htn", "state", "established", "( sport = :7801 )")
+    private int CountEstablishedConnections() => ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(1), "ss", "-Htn", "state", "established", "( sport = :7801 )")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length;
 
     private (int Code, string Output, string Error) WhoAmI(string user, string group, string groups = "--clear-groups") =>
-        Command.Execute("setpriv", $"--reuid={user}", $"--regid={group}", groups, Path.Combine(Cluster.Folder, "mbr", "mbr"), "auth", "whoami", "--json", "--socket", Node(1).SocketPath);
+        ExternalCommand.Execute("setpriv", $"--reuid={user}", $"--regid={group}", groups, Path.Combine(Cluster.Folder, "mbr", "mbr"), "auth", "whoami", "--json", "--socket", Node(1).SocketPath);
 
     // Lets unprivileged users reach the socket, and gives them a copy of mbr, because they may have no access to the repository.
     private static void GrantAccessToOtherUsers(string folder)
     {
-        Command.Run("cp", "-r", Path.GetDirectoryName(DaemonProgram.Cli)!, Path.Combine(folder, "mbr"));
-        Command.Run("chmod", "-R", "o+rX", Path.Combine(folder, "mbr"));
-        Command.Run("chmod", "o+x", folder);
+        ExternalCommand.Run("cp", "-r", Path.GetDirectoryName(ExecutablesUnderTest.CliPath)!, Path.Combine(folder, "mbr"));
+        ExternalCommand.Run("chmod", "-R", "o+rX", Path.Combine(folder, "mbr"));
+        ExternalCommand.Run("chmod", "o+x", folder);
     }
 
     [GeneratedRegex("^```sh\n(?<commands>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]

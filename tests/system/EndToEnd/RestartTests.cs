@@ -14,7 +14,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Restarted_daemon_adopts_the_running_process_and_no_other_node_starts_it()
     {
-        await StartAsync(new ClusterPlan { ExtraConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_startLogPath}; exec sleep 1000\"], prefer: n1 }}\n" });
+        await StartAsync(new NamespaceClusterOptions { ExtraConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_startLogPath}; exec sleep 1000\"], prefer: n1 }}\n" });
         await Eventually.HoldsAsync("db is running on n1", WaitTimeout, () => ExplainDb(2).Contains("running on n1", StringComparison.Ordinal), () => ExplainDb(2));
 
         Node(1).Daemon.Terminate();
@@ -30,5 +30,5 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
 
     protected override void BeforeClusterDisposal() => File.Delete(_startLogPath);
 
-    private string ExplainDb(int node) => Command.Run(DaemonProgram.Cli, "why", "db", "--socket", Node(node).SocketPath);
+    private string ExplainDb(int node) => ExternalCommand.Run(ExecutablesUnderTest.CliPath, "why", "db", "--socket", Node(node).SocketPath);
 }

@@ -16,8 +16,8 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Ten_percent_packet_loss_under_load_causes_no_view_change_and_no_message_loss()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
-        var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
+        var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
         foreach (var node in Cluster.Nodes) Cluster.Network.AddPacketLoss(node.Id, percent: 10);
 
         await AssertStableUnderLoadAsync(recorders, () => Task.Delay(FaultDuration));
@@ -26,8 +26,8 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Pauses_of_300_ms_on_random_nodes_cause_no_view_change_and_no_message_loss()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
-        var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
+        var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
         var random = new Random(Seed);
 
         await AssertStableUnderLoadAsync(recorders, async () =>
@@ -47,8 +47,8 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Packet_duplication_and_corruption_cause_no_view_change_and_no_message_loss()
     {
-        await StartAsync(new ClusterPlan { Nodes = 5 });
-        var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });
+        var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
         foreach (var node in Cluster.Nodes)
         {
             Cluster.Network.AddDuplication(node.Id, link: 0, percent: 50);
@@ -62,17 +62,17 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task AssertStableUnderLoadAsync(IReadOnlyList<RingRecorder> recorders, Func<Task> fault)
     {
-        await using var one = new RingLoad(Node(1), perSecond: 300, sizeBytes: 300);
-        await using var other = new RingLoad(Node(4), perSecond: 300, sizeBytes: 300);
+        await using var one = new RingLoadGenerator(Node(1), perSecond: 300, sizeBytes: 300);
+        await using var other = new RingLoadGenerator(Node(4), perSecond: 300, sizeBytes: 300);
         await fault();
         await one.StopAsync();
         await other.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
-        Assert.Equal((one.Sent, null), (one.Delivered, one.Error));
-        Assert.Equal((other.Sent, null), (other.Delivered, other.Error));
-        await Eventually.HoldsAsync("all messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == one.Sent + other.Sent),
-            () => $"{one.Sent + other.Sent} sent; {string.Join(", ", recorders.Select(recorder => recorder.MessageCount))}");
+        Assert.Equal((one.SentCount, null), (one.DeliveredCount, one.Error));
+        Assert.Equal((other.SentCount, null), (other.DeliveredCount, other.Error));
+        await Eventually.HoldsAsync("all messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == one.SentCount + other.SentCount),
+            () => $"{one.SentCount + other.SentCount} sent; {string.Join(", ", recorders.Select(recorder => recorder.MessageCount))}");
         HistoryAssert.InvariantsHold(recorders);
     }
 }

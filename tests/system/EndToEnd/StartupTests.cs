@@ -7,34 +7,34 @@ namespace Membership.EndToEnd;
 /// <summary>Tests that a daemon that cannot run reports the cause and the remedy, and exits with the matching code.</summary>
 public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const int Usage = 64;
-    private const int BadState = 65;
-    private const int InputOutput = 74;
-    private const int BadConfiguration = 78;
+    private const int UsageExitCode = 64;
+    private const int BadStateExitCode = 65;
+    private const int IoErrorExitCode = 74;
+    private const int BadConfigurationExitCode = 78;
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ViewTimeout = TimeSpan.FromSeconds(10);
 
     [RootFact]
     public async Task World_readable_key_file_is_rejected_with_the_chmod_command_to_fix_it()
     {
-        Prepare(new ClusterPlan { Nodes = 1 });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1 });
         File.SetUnixFileMode(Cluster.KeyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
         Node(1).Start();
 
-        Assert.Equal(BadConfiguration, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
-        Assert.Contains(Node(1).Daemon.Lines, line => line.Text.Contains($"chmod 600 {Cluster.KeyPath}", StringComparison.Ordinal)
+        Assert.Equal(BadConfigurationExitCode, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
+        Assert.Contains(Node(1).Daemon.LogLines, line => line.Text.Contains($"chmod 600 {Cluster.KeyPath}", StringComparison.Ordinal)
             || line.Text.Contains($"chmod 0600 {Cluster.KeyPath}", StringComparison.Ordinal));
     }
 
     [RootFact]
     public async Task Daemon_reports_every_configuration_error_with_its_line_and_exits()
     {
-        Prepare(new ClusterPlan { Nodes = 1, ExtraConfiguration = "quorun: { mode: majority }\napi: { socket: 7 seconds, colour: red }\n" });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExtraConfiguration = "quorun: { mode: majority }\napi: { socket: 7 seconds, colour: red }\n" });
 
         Node(1).Start();
 
-        Assert.Equal(BadConfiguration, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
+        Assert.Equal(BadConfigurationExitCode, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
         Assert.Contains("membership.yaml:7", Node(1).Daemon.Log, StringComparison.Ordinal);
         Assert.Contains("quorum", Node(1).Daemon.Log, StringComparison.Ordinal);
         Assert.Contains("membership.yaml:8", Node(1).Daemon.Log, StringComparison.Ordinal);
@@ -44,18 +44,18 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task An_unknown_option_is_a_usage_error()
     {
-        Prepare(new ClusterPlan { Nodes = 1 });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1 });
 
         Node(1).Start("--colour", "red");
 
-        Assert.Equal(Usage, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
+        Assert.Equal(UsageExitCode, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
         Assert.Contains("--colour", Node(1).Daemon.Log, StringComparison.Ordinal);
     }
 
     [RootFact]
     public async Task Daemon_survives_one_corrupt_state_file_and_view_numbers_still_increase()
     {
-        var before = await StartAsync(new ClusterPlan { Nodes = 1 });
+        var before = await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
         await StopAsync();
         Corrupt(GetNewestStateFile());
 
@@ -68,37 +68,37 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Daemon_refuses_to_start_when_both_state_files_are_corrupt()
     {
-        await StartAsync(new ClusterPlan { Nodes = 1 });
+        await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
         await StopAsync();
         foreach (var file in GetStateFiles()) Corrupt(file);
 
         Node(1).Start();
 
-        Assert.Equal(BadState, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
+        Assert.Equal(BadStateExitCode, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
         Assert.Contains(Node(1).StateDirectory, Node(1).Daemon.Log, StringComparison.Ordinal);
     }
 
     [RootFact]
     public async Task Second_daemon_on_the_same_state_directory_exits_and_the_first_keeps_running()
     {
-        var before = await StartAsync(new ClusterPlan { Nodes = 1 });
+        var before = await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
 
-        using var second = DaemonProcess.Start(Cluster.Network.Namespace(1), "--config", Cluster.ConfigurationPath, "--node", Node(1).Name,
+        using var second = DaemonProcess.Start(Cluster.Network.GetNamespaceName(1), "--config", Cluster.ConfigurationPath, "--node", Node(1).Name,
             "--state-dir", Node(1).StateDirectory, "--socket", Path.Combine(Cluster.Folder, "second.sock"));
 
-        Assert.Equal(BadState, await second.WaitForExitAsync(ExitTimeout));
-        Assert.Equal(before.Id, (await Node(1).ViewAsync())?.Id);
+        Assert.Equal(BadStateExitCode, await second.WaitForExitAsync(ExitTimeout));
+        Assert.Equal(before.Id, (await Node(1).GetCurrentViewAsync())?.Id);
     }
 
     [RootFact]
     public async Task Full_disk_at_startup_makes_the_daemon_exit_with_path_and_cause()
     {
-        Prepare(new ClusterPlan { Nodes = 1, StateDirectorySize = "64k" });
+        Prepare(new NamespaceClusterOptions { NodeCount = 1, StateDirectorySize = "64k" });
         FillDisk();
 
         Node(1).Start();
 
-        Assert.Equal(InputOutput, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
+        Assert.Equal(IoErrorExitCode, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
         Assert.Contains(Node(1).StateDirectory, Node(1).Daemon.Log, StringComparison.Ordinal);
         Assert.Contains("space", Node(1).Daemon.Log, StringComparison.OrdinalIgnoreCase);
     }
@@ -106,7 +106,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Node_with_a_full_disk_exits_at_its_next_write_and_the_other_nodes_continue()
     {
-        await StartAsync(new ClusterPlan { StateDirectorySize = "64k" });
+        await StartAsync(new NamespaceClusterOptions { StateDirectorySize = "64k" });
         FillDisk();
 
         // Every restart moves on to a new block of ring sequence numbers. The next ring is beyond node 1's reservation, so node 1 must write to disk.
@@ -114,7 +114,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
         await Node(3).Daemon.WaitForExitAsync(ExitTimeout);
         Node(3).Start();
 
-        Assert.Equal(InputOutput, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
+        Assert.Equal(IoErrorExitCode, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
         Assert.Contains(Node(1).StateDirectory, Node(1).Daemon.Log, StringComparison.Ordinal);
         await Cluster.WaitForViewAsync(ViewTimeout, NodesOf(2, 3));
     }

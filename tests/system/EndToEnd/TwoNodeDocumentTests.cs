@@ -9,7 +9,7 @@ namespace Membership.EndToEnd;
 /// <summary>Runs docs/operating/two-node.md as written: installs its files and runs its commands in order, each on the host that it names.</summary>
 public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const string Authority = "authority";
+    private const string CertificateAuthorityHost = "authority";
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(40);
 
@@ -18,9 +18,9 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     [RootFact]
     public async Task Files_and_commands_in_the_two_node_manual_work_as_written()
     {
-        Prepare(new ClusterPlan { Nodes = 2, ExternalHosts = 1, ClusterName = "web" });
-        foreach (var machine in new[] { Authority, "n1", "n2", "witness" }) Directory.CreateDirectory(Path.Combine(FolderOf(machine), "etc"));
-        var document = await File.ReadAllTextAsync(Path.Combine(DaemonProgram.RepositoryRoot, "docs", "operating", "two-node.md"));
+        Prepare(new NamespaceClusterOptions { NodeCount = 2, ExternalHostCount = 1, ClusterName = "web" });
+        foreach (var machine in new[] { CertificateAuthorityHost, "n1", "n2", "witness" }) Directory.CreateDirectory(Path.Combine(FolderOf(machine), "etc"));
+        var document = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", "two-node.md"));
         var run = 0;
         foreach (Match block in CodeBlock().Matches(document))
         {
@@ -57,7 +57,7 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     {
         var words = command.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal("membershipd", words[0]);
-        _services.Add(machine, DaemonProcess.StartProgram(DaemonProgram.Daemon, NamespaceOf(machine), Cluster.Errors, words.AsSpan(1)));
+        _services.Add(machine, DaemonProcess.StartProgram(ExecutablesUnderTest.DaemonPath, NamespaceOf(machine), Cluster.Errors, words.AsSpan(1)));
     }
 
     private async Task RunAsync(string machine, string script, bool retryUntilSuccess)
@@ -67,21 +67,21 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
             await Task.Delay(TimeSpan.FromMilliseconds(200));
         Output.WriteLine($"{machine}$ {script}\n{stdout}{error}");
         Assert.True(code == 0, $"{machine}: exit {code}: {script}\n{stdout}{error}");
-        if (machine != Authority) return;
+        if (machine != CertificateAuthorityHost) return;
         foreach (var to in new[] { "n1", "n2", "witness" })
         {
-            foreach (var file in Directory.GetFiles(Path.Combine(FolderOf(Authority), "etc", to))) File.Copy(file, Path.Combine(FolderOf(to), "etc", Path.GetFileName(file)));
+            foreach (var file in Directory.GetFiles(Path.Combine(FolderOf(CertificateAuthorityHost), "etc", to))) File.Copy(file, Path.Combine(FolderOf(to), "etc", Path.GetFileName(file)));
         }
     }
 
     private (int Code, string Output, string Error) Execute(string machine, string script)
     {
-        var path = $"PATH={Path.GetDirectoryName(DaemonProgram.Daemon)}:{Path.GetDirectoryName(DaemonProgram.Cli)}:{Environment.GetEnvironmentVariable("PATH")}";
-        var root = $"DOTNET_ROOT={DaemonProgram.DotnetRoot}";
+        var path = $"PATH={Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath)}:{Path.GetDirectoryName(ExecutablesUnderTest.CliPath)}:{Environment.GetEnvironmentVariable("PATH")}";
+        var root = $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}";
         var inFolder = $"cd {Path.Combine(FolderOf(machine), "etc")}\n{script}";
         return NamespaceOf(machine) is { } name
-            ? Command.Execute("ip", CommandTimeout, "netns", "exec", name, "env", path, root, "sh", "-euc", inFolder)
-            : Command.Execute("env", CommandTimeout, path, root, "sh", "-euc", inFolder);
+            ? ExternalCommand.Execute("ip", CommandTimeout, "netns", "exec", name, "env", path, root, "sh", "-euc", inFolder)
+            : ExternalCommand.Execute("env", CommandTimeout, path, root, "sh", "-euc", inFolder);
     }
 
     /// <summary>Replaces the manual's addresses and paths with those of a host in this test.</summary>
@@ -96,9 +96,9 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
 
     private string? NamespaceOf(string machine) => machine switch
     {
-        "n1" => Cluster.Network.Namespace(1),
-        "n2" => Cluster.Network.Namespace(2),
-        "witness" => Cluster.Network.Namespace(VirtualNetwork.FirstExternalHost),
+        "n1" => Cluster.Network.GetNamespaceName(1),
+        "n2" => Cluster.Network.GetNamespaceName(2),
+        "witness" => Cluster.Network.GetNamespaceName(VirtualNetwork.FirstExternalHost),
         _ => null,
     };
 

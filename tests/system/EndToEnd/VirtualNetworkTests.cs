@@ -19,7 +19,7 @@ public class VirtualNetworkTests
         string bridge, node;
         using (var network = new VirtualNetwork(nodes: 2, links: 2))
         {
-            (bridge, node) = (network.BridgeNamespace, network.Namespace(1));
+            (bridge, node) = (network.BridgeNamespace, network.GetNamespaceName(1));
             Assert.True(File.Exists($"/run/netns/{bridge}"));
         }
 
@@ -31,8 +31,8 @@ public class VirtualNetworkTests
     public void A_process_left_in_a_namespace_is_reported()
     {
         var network = new VirtualNetwork(nodes: 1, links: 1);
-        using var sleeper = Process.Start("ip", ["netns", "exec", network.Namespace(1), "sleep", "60"]);
-        SpinWait.SpinUntil(() => Command.Run("ip", "netns", "pids", network.Namespace(1)).Length > 0, TimeSpan.FromSeconds(5));
+        using var sleeper = Process.Start("ip", ["netns", "exec", network.GetNamespaceName(1), "sleep", "60"]);
+        SpinWait.SpinUntil(() => ExternalCommand.Run("ip", "netns", "pids", network.GetNamespaceName(1)).Length > 0, TimeSpan.FromSeconds(5));
 
         var problem = Assert.Throws<InvalidOperationException>(network.Dispose);
 
@@ -47,9 +47,9 @@ public class VirtualNetworkTests
         using var network = new VirtualNetwork(nodes: 2, links: 1);
 
         var before = await SendAndReceiveAsync(network);
-        network.SetCables(2, plugged: false);
+        network.SetAllLinksPlugged(2, plugged: false);
         var pulled = await SendAndReceiveAsync(network);
-        network.SetCables(2, plugged: true);
+        network.SetAllLinksPlugged(2, plugged: true);
         var after = await SendAndReceiveAsync(network);
 
         Assert.Equal((DatagramCount, 0, DatagramCount), (before.Count, pulled.Count, after.Count));

@@ -11,20 +11,20 @@ namespace Membership.EndToEnd;
 /// <summary>Tests exclusive resources on hosts that use watchdog self-fencing and have no fence device. The test simulates each watchdog through a file (<c>tests/support/WatchedKeeper</c>).</summary>
 public sealed class WatchdogTests(ITestOutputHelper output)
 {
-    private const string Tools = "perl nsenter unshare setsid systemctl";
-    private const string Device = "/var/lib/watchdog";
-    private const int Minute = 60_000;
+    private const string RequiredTools = "perl nsenter unshare setsid systemctl";
+    private const string WatchdogDevicePath = "/var/lib/watchdog";
+    private const int MillisecondsPerMinute = 60_000;
 
     private static readonly TimeSpan WatchdogTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    private static readonly ClusterTopology Topology = FencedCluster.ThreeNodes with { ExtraNodeKeys = static _ => $", watchdog: {{ device: {Device}, trusted: true }}" };
+    private static readonly ClusterTopology Topology = FencedCluster.ThreeNodes with { ExtraNodeKeys = static _ => $", watchdog: {{ device: {WatchdogDevicePath}, trusted: true }}" };
 
-    private static string Keeper { get; } = Path.Combine(
-        DaemonProgram.RepositoryRoot, "tests/support/WatchedKeeper/bin", typeof(WatchdogTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static attribute => attribute.Key == "Configuration").Value!, "net10.0/membership-watched-keeper");
+    private static string KeeperExecutablePath { get; } = Path.Combine(
+        ExecutablesUnderTest.RepositoryRoot, "tests/support/WatchedKeeper/bin", typeof(WatchdogTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static attribute => attribute.Key == "Configuration").Value!, "net10.0/membership-watched-keeper");
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 10 * Minute)]
+    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
     public async Task Resource_that_fails_to_stop_moves_only_after_the_watchdog_has_reset_its_host()
     {
         await using var cluster = await StartAsync();
@@ -49,7 +49,7 @@ public sealed class WatchdogTests(ITestOutputHelper output)
     }
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 10 * Minute)]
+    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
     public async Task Isolated_host_that_stopped_its_exclusive_resources_is_not_reset()
     {
         await using var cluster = await StartAsync();
@@ -70,22 +70,22 @@ public sealed class WatchdogTests(ITestOutputHelper output)
         {
             foreach (var machine in machines.Names)
             {
-                machines.Write(machine, Device, "timer 1\n");
-                machines.Write(machine, "/etc/systemd/user/membership-keeper.service.d/watched.conf", $"[Service]\nExecStart=\nExecStart={Keeper}\n");
+                machines.WriteFile(machine, WatchdogDevicePath, "timer 1\n");
+                machines.WriteFile(machine, "/etc/systemd/user/membership-keeper.service.d/watched.conf", $"[Service]\nExecStart=\nExecStart={KeeperExecutablePath}\n");
             }
         });
         foreach (var machine in cluster.Hosts.Names)
-            await Eventually.HoldsAsync($"self-fencing is active on {machine}", FencedCluster.WaitTimeout, () => cluster.Hosts.Execute(machine, $"grep 'watchdog self-fencing is active.*{Device}' /var/console").Code == 0);
+            await Eventually.HoldsAsync($"self-fencing is active on {machine}", FencedCluster.WaitTimeout, () => cluster.Hosts.Execute(machine, $"grep 'watchdog self-fencing is active.*{WatchdogDevicePath}' /var/console").Code == 0);
         return cluster;
     }
 
     private static TimeSpan TimeSinceLastFeed(FencedCluster cluster, string machine)
     {
-        var fed = cluster.Hosts.Run(machine, $"grep ^fed {Device} | tail -n 1").Trim().Split(' ')[1];
+        var fed = cluster.Hosts.RunOrFail(machine, $"grep ^fed {WatchdogDevicePath} | tail -n 1").Trim().Split(' ')[1];
         return Stopwatch.GetElapsedTime(long.Parse(fed, CultureInfo.InvariantCulture));   // The keeper and Stopwatch use the same monotonic clock.
     }
 
-    private static Task IsolateAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Network.SetCables(int.Parse(machine[1..], null), plugged: false));
+    private static Task IsolateAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
 
-    private static Task RunAsync(FencedCluster cluster, string machine, string line) => Task.Run(() => cluster.Hosts.Run(machine, line));
+    private static Task RunAsync(FencedCluster cluster, string machine, string line) => Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
 }

@@ -16,18 +16,18 @@ public partial class WitnessTests
         await WaitForDbStateAsync(2, "running", "n2");
         Cluster.Network.PowerOff(2);
         await Eventually.HoldsAsync("node 1 quorate alone", SettleTimeout, () => Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
-        Command.Run(DaemonProgram.Cli, "node", "confirm-down", "n2", "--socket", Node(1).SocketPath);
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "node", "confirm-down", "n2", "--socket", Node(1).SocketPath);
         await WaitForDbStateAsync(1, "running", "n1");
 
         int[] frozen = [.. ProcessesOn(1).Where(static program => program.Name is "membershipd" or "membership-keeper").Select(static program => program.Id)];
-        foreach (var process in frozen) Command.Run("kill", "-STOP", $"{process}");
-        Cluster.Network.SetCables(2, plugged: true);
+        foreach (var process in frozen) ExternalCommand.Run("kill", "-STOP", $"{process}");
+        Cluster.Network.SetAllLinksPlugged(2, plugged: true);
         Node(2).Start();
         Output.WriteLine($"node 2: {await WaitForDbStateAsync(2, "blocked", owner: null, because: "n1")}");
-        await AssertHoldsForAsync(WitnessFixture.Lease, "db runs only on node 1", () => ProcessesOn(1).Any(IsDatabase) && !ProcessesOn(2).Any(IsDatabase));
+        await AssertHoldsForAsync(WitnessFixture.LeaseDuration, "db runs only on node 1", () => ProcessesOn(1).Any(IsDatabase) && !ProcessesOn(2).Any(IsDatabase));
 
         // Once node 1 responds again, the cluster recovers without an operator.
-        foreach (var process in frozen) Command.Run("kill", "-CONT", $"{process}");
+        foreach (var process in frozen) ExternalCommand.Run("kill", "-CONT", $"{process}");
         await Eventually.HoldsAsync("exactly one running db", TakeoverTimeout, () => ExplainDb(2)?.GetProperty("state").GetString() == "running" && ProcessesOn(1).Concat(ProcessesOn(2)).Count(IsDatabase) == 1, () => $"{ExplainDb(2)}");
     }
 
@@ -35,14 +35,14 @@ public partial class WitnessTests
 
     private (int Id, string Name)[] ProcessesOn(int node) =>
     [
-        .. Command.Run("ip", "netns", "pids", Cluster.Network.Namespace(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .. ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static id => (int.Parse(id, System.Globalization.CultureInfo.InvariantCulture), Path.GetFileName(new FileInfo($"/proc/{id}/exe").LinkTarget) ?? "")),
     ];
 
     /// <summary>Returns the result of <c>mbr why db</c> on a node, or null if the node does not respond yet.</summary>
     private JsonElement? ExplainDb(int node)
     {
-        var result = Command.Execute(DaemonProgram.Cli, "why", "db", "--json", "--socket", Node(node).SocketPath);
+        var result = ExternalCommand.Execute(ExecutablesUnderTest.CliPath, "why", "db", "--json", "--socket", Node(node).SocketPath);
         if (result.Code != 0) return null;
         using var response = JsonDocument.Parse(result.Output);
         return response.RootElement.Clone();

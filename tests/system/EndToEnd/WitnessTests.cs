@@ -18,7 +18,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
     /// <summary>The total votes with algorithm lms (last man standing): four nodes, plus three for the witness.</summary>
     private const ulong LastManStandingVotes = 7;
 
-    private const string Address = "10.98.0.100";
+    private const string VirtualIp = "10.98.0.100";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -35,8 +35,8 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Cluster.Network.Partition([1], [2]);
         await WaitForQuorumAsync(quorate: [1], inquorate: [2]);
 
-        AssertQuorumStatus(1, Quorate, missing: ["n2"]);
-        AssertQuorumStatus(2, NotQuorate, missing: ["n1"]);
+        AssertQuorumStatus(1, QuorateExitCode, missing: ["n2"]);
+        AssertQuorumStatus(2, NotQuorateExitCode, missing: ["n1"]);
         Assert.True((await GetQuorumStateAsync(1)).Witness is { Granted: true, Connected: true, Epoch: > 0, LeaseMs: > 0 });
         Assert.True((await GetQuorumStateAsync(2)).Witness is { Granted: false, Connected: true });
         Cluster.Network.Heal();
@@ -53,7 +53,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Node(1).Daemon.Kill();
         await Eventually.HoldsAsync("node 2 quorate alone", SettleTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
 
-        AssertQuorumStatus(2, Quorate, missing: ["n1"]);
+        AssertQuorumStatus(2, QuorateExitCode, missing: ["n1"]);
         await AssertNoSplitBrainAsync();
     }
 
@@ -77,7 +77,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await Node(1).Daemon.WaitForExitAsync(SettleTimeout);
         Node(1).Start();
         await Eventually.HoldsAsync("the witness's refusal at node 1", FirstGrantTimeout, () => Node(1).Daemon.Log.Contains("refused", StringComparison.Ordinal));
-        await AssertHoldsForAsync(WitnessFixture.Lease * 2, "node 2 quorate and node 1 not", () => Recorders[1].Current?.Quorate == true && Recorders[0].Current?.Quorate != true);
+        await AssertHoldsForAsync(WitnessFixture.LeaseDuration * 2, "node 2 quorate and node 1 not", () => Recorders[1].Current?.Quorate == true && Recorders[0].Current?.Quorate != true);
 
         await AssertNoSplitBrainAsync();
     }
@@ -89,10 +89,10 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Cluster.Network.Partition([1], [2]);
         await WaitForQuorumAsync(quorate: [1], inquorate: [2]);
 
-        Cluster.Network.BlockTraffic(1, WitnessFixture.Host);
+        Cluster.Network.BlockTraffic(1, WitnessFixture.HostNumber);
         await WaitForQuorumAsync(quorate: [2], inquorate: [1], TakeoverTimeout);
 
-        Assert.Contains(Node(1).Daemon.Lines, line => line.Text.Contains("expired without renewal", StringComparison.Ordinal));
+        Assert.Contains(Node(1).Daemon.LogLines, line => line.Text.Contains("expired without renewal", StringComparison.Ordinal));
         await AssertNoSplitBrainAsync();
     }
 
@@ -104,7 +104,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 
         Witness.Process.Kill();
         await Eventually.HoldsAsync("nodes without the witness's vote, but quorate", TakeoverTimeout, () => Recorders.All(recorder => recorder.Current is { Quorate: true, Votes: 2 }));
-        await AssertHoldsForAsync(WitnessFixture.Lease, "both quorate", () => Recorders.All(recorder => recorder.Current?.Quorate == true));
+        await AssertHoldsForAsync(WitnessFixture.LeaseDuration, "both quorate", () => Recorders.All(recorder => recorder.Current?.Quorate == true));
         Cluster.Network.Partition([1], [2]);
         await WaitForQuorumAsync(quorate: [], inquorate: [1, 2]);
 
@@ -125,7 +125,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Witness.Process.Kill();
         await Witness.Process.WaitForExitAsync(SettleTimeout);
         Witness.Start();
-        await AssertHoldsForAsync(WitnessFixture.Lease * 2, "node 1 quorate and node 2 not", () => Recorders[0].Current?.Quorate == true && Recorders[1].Current?.Quorate == false);
+        await AssertHoldsForAsync(WitnessFixture.LeaseDuration * 2, "node 1 quorate and node 2 not", () => Recorders[0].Current?.Quorate == true && Recorders[1].Current?.Quorate == false);
 
         Assert.Equal(before, (await GetQuorumStateAsync(1)).Witness.Epoch);
         await AssertNoSplitBrainAsync();
@@ -140,8 +140,8 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Cluster.Network.Partition([1, 2], [3, 4]);
         await WaitForQuorumAsync(quorate: [1, 2], inquorate: [3, 4], TakeoverTimeout);
 
-        AssertQuorumStatus(2, Quorate, missing: ["n3", "n4"]);
-        AssertQuorumStatus(3, NotQuorate, missing: ["n1", "n2"]);
+        AssertQuorumStatus(2, QuorateExitCode, missing: ["n3", "n4"]);
+        AssertQuorumStatus(3, NotQuorateExitCode, missing: ["n1", "n2"]);
         Assert.True((await GetQuorumStateAsync(1)).Witness is { Granted: true, Algorithm: "lms", Votes: 3 });
         Assert.True((await GetQuorumStateAsync(4)).Witness is { Granted: false, Connected: true });
         Cluster.Network.Heal();
@@ -157,7 +157,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 
         Cluster.Network.Partition([1], [2, 3, 4]);
         await WaitForQuorumAsync(quorate: [2, 3, 4], inquorate: [1], TakeoverTimeout);
-        AssertQuorumStatus(1, NotQuorate, missing: ["n2", "n3", "n4"]);
+        AssertQuorumStatus(1, NotQuorateExitCode, missing: ["n2", "n3", "n4"]);
 
         Node(3).Daemon.Kill();
         Node(4).Daemon.Kill();
@@ -172,7 +172,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
     [RootFact]
     public async Task Node_with_another_nodes_certificate_refuses_to_start()
     {
-        Prepare(new ClusterPlan { Nodes = 2, ExternalHosts = 1, Quorum = WitnessFixture.Quorum });
+        Prepare(new NamespaceClusterOptions { NodeCount = 2, ExternalHostCount = 1, Quorum = WitnessFixture.QuorumYaml });
         using var witness = new WitnessFixture(Cluster);
         Node(1).ConfigurationPath = Node(2).ConfigurationPath;
 
@@ -185,8 +185,8 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
     /// <summary>Powers off one node and asserts that the survivor regains quorum quickly. The cables go down first, because a host without power closes no connections.</summary>
     private async Task AssertFastTakeoverAfterPowerLossAsync(int dead, int survivor)
     {
-        await StartWithWitnessAsync(resource: $"{{ name: web-ip, type: ip, address: {Address}/24, prefer: [n{dead}] }}");
-        await Eventually.HoldsAsync($"the address on node {dead}", SettleTimeout, () => Cluster.Network.HasAddress(dead, Address));
+        await StartWithWitnessAsync(resource: $"{{ name: web-ip, type: ip, address: {VirtualIp}/24, prefer: [n{dead}] }}");
+        await Eventually.HoldsAsync($"the address on node {dead}", SettleTimeout, () => Cluster.Network.HasAddress(dead, VirtualIp));
         var from = Stopwatch.GetTimestamp();
         Cluster.Network.PowerOff(dead);
         await Eventually.HoldsAsync($"node {survivor} quorate alone", SettleTimeout, () => Recorders[survivor - 1].Current is { Quorate: true, View.Members.Count: 1 });
@@ -195,7 +195,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         var wait = TimeSpan.FromMicroseconds((alone.First(entry => entry.State!.Quorate).Time - alone[0].Time) / 1000.0); // Not null, because of the filter above.
         Output.WriteLine($"quorate {(alone.First(entry => entry.State!.Quorate).Time - from) / 1e6:0} ms after the power loss, {wait.TotalMilliseconds:0} ms after the view");
         Assert.True(wait < WitnessFixture.SettleTime, $"the node waited {wait} for the witness");
-        await Eventually.HoldsAsync($"the address on node {survivor}", SettleTimeout, () => Cluster.Network.HasAddress(survivor, Address));
+        await Eventually.HoldsAsync($"the address on node {survivor}", SettleTimeout, () => Cluster.Network.HasAddress(survivor, VirtualIp));
         Output.WriteLine($"the virtual IP moved {Stopwatch.GetElapsedTime(from).TotalMilliseconds:0} ms after the power loss");
         await AssertNoSplitBrainAsync();
     }
@@ -212,7 +212,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 
     private async Task StartWithWitnessAsync(int nodes = 2, string algorithm = "ffsplit", ulong votes = 3, string? resource = null)
     {
-        Prepare(new ClusterPlan { Nodes = nodes, ExternalHosts = 1, Quorum = WitnessFixture.QuorumWithAlgorithm(algorithm), ExtraConfiguration = resource is null ? "" : $"resources:\n  - {resource}\n" });
+        Prepare(new NamespaceClusterOptions { NodeCount = nodes, ExternalHostCount = 1, Quorum = WitnessFixture.FormatQuorumYaml(algorithm), ExtraConfiguration = resource is null ? "" : $"resources:\n  - {resource}\n" });
         _witnesses.Add(new WitnessFixture(Cluster));
         Witness.Start();
         StartRecording();

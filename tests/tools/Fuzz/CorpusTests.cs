@@ -7,15 +7,15 @@ namespace Membership.Fuzz;
 /// <summary>Replays the stored corpus: the output of the encoders, and every input that has ever broken a parser.</summary>
 public sealed class CorpusTests
 {
-    public static TheoryData<string> Targets => [.. TargetTable.Names];
+    public static TheoryData<string> Targets => [.. FuzzTargetCatalog.Names];
 
     [Theory]
     [MemberData(nameof(Targets))]
     public void No_corpus_input_crashes_a_parser_or_exceeds_its_memory_bound(string name)
     {
-        var target = TargetTable.Find(name)!(); // not null: the name comes from TargetTable
+        var target = FuzzTargetCatalog.Find(name)!(); // not null: the name comes from FuzzTargetCatalog
         var runner = new InputRunner(target);
-        var corpus = Corpus.Read(name);
+        var corpus = FuzzCorpus.ReadInputs(name);
 
         Assert.True(corpus.Count > 0 || !target.StoresSeedsInCorpus);
         Assert.All(corpus, seed =>
@@ -29,21 +29,21 @@ public sealed class CorpusTests
     [MemberData(nameof(Targets))]
     public void Corpus_matches_the_current_encoder_output(string name)
     {
-        var target = TargetTable.Find(name)!(); // not null: the name comes from TargetTable
-        var corpus = Corpus.Read(name).ToDictionary(seed => seed.Name, seed => seed.Bytes);
+        var target = FuzzTargetCatalog.Find(name)!(); // not null: the name comes from FuzzTargetCatalog
+        var corpus = FuzzCorpus.ReadInputs(name).ToDictionary(seed => seed.Name, seed => seed.Bytes);
 
         // After an intended format change, run: dotnet run -c Release --project tests/tools/Fuzz -- --write-corpus tests/tools/Fuzz/corpus
-        if (target.StoresSeedsInCorpus) Assert.All(target.Seeds(), seed => Assert.Equal(seed.Bytes, corpus[seed.Name]));
+        if (target.StoresSeedsInCorpus) Assert.All(target.CreateSeedInputs(), seed => Assert.Equal(seed.Bytes, corpus[seed.Name]));
     }
 
     [Theory]
     [MemberData(nameof(Targets))]
     public void Short_fuzzing_campaign_finds_no_failure(string name)
     {
-        var createTarget = TargetTable.Find(name)!; // not null: the name comes from TargetTable
-        var seed = (ulong)FreshSeed.Next();
+        var createTarget = FuzzTargetCatalog.Find(name)!; // not null: the name comes from FuzzTargetCatalog
+        var seed = (ulong)TestSeedSource.Next();
 
-        var result = new Campaign(createTarget, seed, 1, Corpus.Read(name)).Run(createTarget().Weight * 250, null);
+        var result = new FuzzCampaign(createTarget, seed, 1, FuzzCorpus.ReadInputs(name)).Run(createTarget().CampaignWeight * 250, null);
 
         Assert.Empty(result.Failures.Select(failure => $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: --target {name} --seed {seed} --block {failure.Block}"));
     }
@@ -51,8 +51,8 @@ public sealed class CorpusTests
     [Fact]
     public void Every_corpus_directory_belongs_to_a_fuzz_target()
     {
-        var folders = Directory.GetFiles(Corpus.Directory, "*", SearchOption.AllDirectories).Select(file => Path.GetRelativePath(Corpus.Directory, Path.GetDirectoryName(file)!)).Distinct(); // not null: every file has a directory
+        var folders = Directory.GetFiles(FuzzCorpus.Directory, "*", SearchOption.AllDirectories).Select(file => Path.GetRelativePath(FuzzCorpus.Directory, Path.GetDirectoryName(file)!)).Distinct(); // not null: every file has a directory
 
-        Assert.Empty(folders.Except(TargetTable.Names));
+        Assert.Empty(folders.Except(FuzzTargetCatalog.Names));
     }
 }

@@ -30,7 +30,7 @@ public sealed class EngineTests
         var result = Run(new FaultyTarget(_ => 0, "always", "never"));
 
         Assert.Empty(result.Failures);
-        Assert.True(result.IsVoid);
+        Assert.True(result.IsInconclusive);
         Assert.Equal(["never"], result.RareOutcomes);
     }
 
@@ -40,7 +40,7 @@ public sealed class EngineTests
     public void Hang_is_reported_with_the_exact_input_that_caused_it(bool isStateful)
     {
         // The hanging execution is neither the first of a block nor one at which the deadline is checked, because those could be reported correctly by accident.
-        const int ExecutionsBeforeHang = (2 * Campaign.BlockExecutions) + 101;
+        const int ExecutionsBeforeHang = (2 * FuzzCampaign.ExecutionsPerBlock) + 101;
         var (clock, calls, hangingInput) = (new ManualClock(), 0, Array.Empty<byte>());
         var release = new ManualResetEventSlim();
         var target = new FaultyTarget(input =>
@@ -53,7 +53,7 @@ public sealed class EngineTests
         })
         { HasState = isStateful };
 
-        var failure = Assert.Single(new Campaign(() => target, 5, 1, [], hangLimit: TimeSpan.FromSeconds(2), clock).Run(100_000, null).Failures);
+        var failure = Assert.Single(new FuzzCampaign(() => target, 5, 1, [], hangLimit: TimeSpan.FromSeconds(2), clock).Run(100_000, null).Failures);
         release.Set();   // lets the blocked worker thread finish
 
         Assert.Equal(("hang", "did not finish within 2 s", 2L), (failure.Kind, failure.Text, failure.Block));
@@ -66,14 +66,14 @@ public sealed class EngineTests
         ulong SumInputHashes(int jobs)
         {
             var sum = 0UL;
-            var result = new Campaign(() => new FaultyTarget(input =>
+            var result = new FuzzCampaign(() => new FaultyTarget(input =>
             {
                 var hash = 14695981039346656037UL;
                 foreach (var one in input) hash = (hash ^ one) * 1099511628211;
                 Interlocked.Add(ref sum, hash);
                 return 0;
             }), 7, jobs, []).Run(20_000, null);
-            Assert.Equal(20_000, result.Executions);
+            Assert.Equal(20_000, result.ExecutionCount);
             return sum;
         }
 
@@ -98,9 +98,9 @@ public sealed class EngineTests
         var file = Path.GetTempFileName();
         try
         {
-            File.WriteAllText(file + ".hex", Corpus.ToHex(bytes, "all bytes") + "00 # one more\n");
+            File.WriteAllText(file + ".hex", FuzzCorpus.ToHex(bytes, "all bytes") + "00 # one more\n");
 
-            Assert.Equal([.. bytes, 0], Corpus.ReadFile(file + ".hex"));
+            Assert.Equal([.. bytes, 0], FuzzCorpus.ReadFile(file + ".hex"));
         }
         finally
         {
@@ -109,11 +109,11 @@ public sealed class EngineTests
         }
     }
 
-    private static TargetResult Run(Target target) => new Campaign(() => target, 1, 1, []).Run(100_000, null);
+    private static FuzzTargetResult Run(FuzzTarget target) => new FuzzCampaign(() => target, 1, 1, []).Run(100_000, null);
 
     private delegate int Parse(ReadOnlySpan<byte> input);
 
-    private sealed class FaultyTarget(Parse parse, params string[] reasons) : Target
+    private sealed class FaultyTarget(Parse parse, params string[] reasons) : FuzzTarget
     {
         /// <summary>The number of warm-up runs of the single seed input before a campaign starts.</summary>
         public const int WarmUpRuns = 2;
@@ -122,13 +122,13 @@ public sealed class EngineTests
 
         public override string Name => "test/broken";
 
-        public override IReadOnlyList<string> Outcomes { get; } = reasons.Length == 0 ? ["read"] : reasons;
+        public override IReadOnlyList<string> ExpectedOutcomes { get; } = reasons.Length == 0 ? ["read"] : reasons;
 
         public bool HasState { get; init; }
 
         public override bool IsStateful => HasState;
 
-        public override IEnumerable<Engine.Seed> Seeds() => [new Engine.Seed("eight", Seed)];
+        public override IEnumerable<Engine.SeedInput> CreateSeedInputs() => [new Engine.SeedInput("eight", Seed)];
 
         public override int Run(ReadOnlySpan<byte> input) => parse(input);
     }

@@ -32,53 +32,53 @@ internal static class CommandLine
         if (options.Has("list")) return ListTargets();
         if (options.GetString("write-corpus") is { } folder)
         {
-            foreach (var createTarget in TargetTable.All) Console.WriteLine($"{createTarget().Name}: {Corpus.Write(folder, createTarget())} seeds");
+            foreach (var createTarget in FuzzTargetCatalog.All) Console.WriteLine($"{createTarget().Name}: {FuzzCorpus.WriteSeedInputs(folder, createTarget())} seeds");
             return 0;
         }
 
         var name = options.GetString("target") ?? "all";
-        List<Func<Target>> targets = [.. TargetTable.All.Where(createTarget => name == "all" || createTarget().Name == name || createTarget().Name.StartsWith(name + "/", StringComparison.Ordinal))];
+        List<Func<FuzzTarget>> targets = [.. FuzzTargetCatalog.All.Where(createTarget => name == "all" || createTarget().Name == name || createTarget().Name.StartsWith(name + "/", StringComparison.Ordinal))];
         if (targets.Count == 0) throw new UsageException($"--target {name}: unknown target; use --list to show all targets");
-        if (options.GetString("replay") is { } file) return Replay(targets[0](), Corpus.ReadFile(file));
+        if (options.GetString("replay") is { } file) return Replay(targets[0](), FuzzCorpus.ReadFile(file));
         return RunCampaigns(targets, options);
     }
 
     private static int ListTargets()
     {
-        foreach (var createTarget in TargetTable.All)
+        foreach (var createTarget in FuzzTargetCatalog.All)
         {
             var target = createTarget();
-            Console.WriteLine($"{target.Name}: {string.Join(", ", target.Outcomes)}");
+            Console.WriteLine($"{target.Name}: {string.Join(", ", target.ExpectedOutcomes)}");
         }
 
         return 0;
     }
 
-    private static int Replay(Target target, byte[] input)
+    private static int Replay(FuzzTarget target, byte[] input)
     {
         var runner = new InputRunner(target);
         runner.WarmUp(input);
         var violation = runner.Run(input, out var reason);
-        Console.WriteLine(violation is { } found ? $"{found.Kind}: {found.Text}" : $"{target.Outcomes[reason]}, {runner.AllocatedMax} bytes allocated for an input of {input.Length} bytes");
+        Console.WriteLine(violation is { } found ? $"{found.Kind}: {found.Text}" : $"{target.ExpectedOutcomes[reason]}, {runner.PeakAllocatedBytes} bytes allocated for an input of {input.Length} bytes");
         return violation is null ? 0 : 1;
     }
 
-    private static int RunCampaigns(List<Func<Target>> targets, CommandOptions options)
+    private static int RunCampaigns(List<Func<FuzzTarget>> targets, CommandOptions options)
     {
         var seed = options.GetUInt64("seed", 1);
         var jobs = options.GetInt32("jobs", 1, min: 1, JobsMax);
         var seconds = options.Has("seconds") ? options.GetUInt64("seconds", 0, max: SecondsMax) : (ulong?)null;
         var executions = options.GetUInt64("executions", seconds is null ? 2_000_000 : ulong.MaxValue >> 2, max: ulong.MaxValue >> 2);
-        var block = options.Has("block") ? (long)options.GetUInt64("block", 0, max: long.MaxValue / Campaign.BlockExecutions) : (long?)null;
-        var weights = targets.Sum(createTarget => createTarget().Weight);
+        var block = options.Has("block") ? (long)options.GetUInt64("block", 0, max: long.MaxValue / FuzzCampaign.ExecutionsPerBlock) : (long?)null;
+        var weights = targets.Sum(createTarget => createTarget().CampaignWeight);
         var watch = Stopwatch.StartNew();
-        var results = new List<TargetResult>();
+        var results = new List<FuzzTargetResult>();
         Console.WriteLine($"fuzzer: {targets.Count} targets, seed {seed}, {jobs} jobs");
         foreach (var createTarget in targets)
         {
             var target = createTarget();
-            var share = (double)target.Weight / weights;
-            var campaign = new Campaign(createTarget, seed, jobs, Corpus.Read(target.Name));
+            var share = (double)target.CampaignWeight / weights;
+            var campaign = new FuzzCampaign(createTarget, seed, jobs, FuzzCorpus.ReadInputs(target.Name));
             var result = block is { } one
                 ? campaign.RunBlock(one)
                 : campaign.Run((long)Math.Ceiling(executions * share), seconds is { } s ? TimeSpan.FromSeconds(s * share) : null);
@@ -91,19 +91,19 @@ internal static class CommandLine
         return PrintSummary(results, watch.Elapsed, options.Has("json"));
     }
 
-    private static void PrintResult(TargetResult result, bool json)
+    private static void PrintResult(FuzzTargetResult result, bool json)
     {
-        var hits = result.Outcomes.Select((reason, index) => (reason, hits: result.Hits[index])).ToList();
+        var hits = result.ExpectedOutcomes.Select((reason, index) => (reason, hits: result.HitsPerOutcome[index])).ToList();
         if (json)
         {
             Console.WriteLine(JsonSerializer.Serialize(new
             {
                 target = result.Name,
-                executions = result.Executions,
-                per_second = Math.Round(result.Rate),
-                allocated_bytes_max = result.AllocatedMax,
+                executions = result.ExecutionCount,
+                per_second = Math.Round(result.ExecutionsPerCpuSecond),
+                allocated_bytes_max = result.PeakAllocatedBytes,
                 reasons = hits.ToDictionary(each => each.reason, each => each.hits),
-                is_void = result.IsVoid,
+                is_void = result.IsInconclusive,
                 failures = result.Failures.Select(failure => new { failure.Kind, failure.Text, failure.Block, input = Convert.ToHexStringLower(failure.Input) }),
             }));
             return;
@@ -111,29 +111,29 @@ internal static class CommandLine
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{result.Name,-24} {result.Executions,10} executions {result.Rate,9:F0}/s per core {result.AllocatedMax,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
+            $"{result.Name,-24} {result.ExecutionCount,10} executions {result.ExecutionsPerCpuSecond,9:F0}/s per core {result.PeakAllocatedBytes,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
         foreach (var failure in result.Failures) Console.WriteLine($"  FAILED {failure.Kind}: {failure.Text}\n    input: {Convert.ToHexStringLower(failure.Input)} (block {failure.Block})");
-        if (result.IsVoid) Console.WriteLine($"  VOID: outcomes reached fewer than {TargetResult.HitsMin} times: {string.Join(", ", result.RareOutcomes)}");
+        if (result.IsInconclusive) Console.WriteLine($"  VOID: outcomes reached fewer than {FuzzTargetResult.MinHitsPerOutcome} times: {string.Join(", ", result.RareOutcomes)}");
     }
 
-    private static void SaveFailingInputs(TargetResult result, string folder, ulong seed)
+    private static void SaveFailingInputs(FuzzTargetResult result, string folder, ulong seed)
     {
         for (var i = 0; i < result.Failures.Count; i++)
         {
             var failure = result.Failures[i];
             Directory.CreateDirectory(folder);
             var file = Path.Combine(folder, $"{failure.Target.Replace('/', '-')}-{failure.Kind}-{i}.hex");
-            File.WriteAllText(file, Corpus.ToHex(failure.Input, $"{failure.Kind}: {failure.Text.ReplaceLineEndings(" ")}, seed {seed}, block {failure.Block}"));
+            File.WriteAllText(file, FuzzCorpus.ToHex(failure.Input, $"{failure.Kind}: {failure.Text.ReplaceLineEndings(" ")}, seed {seed}, block {failure.Block}"));
             Console.WriteLine($"  saved: {file}; replay: --target {failure.Target} --replay {file} (stateful target: --target {failure.Target} --seed {seed} --block {failure.Block})");
         }
     }
 
-    private static int PrintSummary(List<TargetResult> results, TimeSpan elapsed, bool json)
+    private static int PrintSummary(List<FuzzTargetResult> results, TimeSpan elapsed, bool json)
     {
-        var executions = results.Sum(result => result.Executions);
+        var executions = results.Sum(result => result.ExecutionCount);
         var rate = executions / Math.Max(results.Sum(result => result.CpuTime.TotalSeconds), 1e-6);
-        var slow = results.Where(result => result.RateMin > 0 && result.Rate < result.RateMin).Select(result => result.Name).ToList();
-        var (failed, voidCount) = (results.Count(result => result.Failures.Count > 0), results.Count(result => result.Failures.Count == 0 && result.IsVoid));
+        var slow = results.Where(result => result.MinExecutionsPerSecond > 0 && result.ExecutionsPerCpuSecond < result.MinExecutionsPerSecond).Select(result => result.Name).ToList();
+        var (failed, voidCount) = (results.Count(result => result.Failures.Count > 0), results.Count(result => result.Failures.Count == 0 && result.IsInconclusive));
         if (slow.Count > 0 && !json) Console.WriteLine($"slower than expected (not a failure, because speed depends on the host): {string.Join(", ", slow)}");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,

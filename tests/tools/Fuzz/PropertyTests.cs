@@ -59,10 +59,10 @@ public sealed class PropertyTests
     public void Reservation_file_with_one_flipped_bit_is_rejected() => Check(
         from generation in Numbers from upTo in Numbers from bit in Gen.Choose(0, (56 * 8) - 1) select (generation, upTo, bit), generated =>
     {
-        var bytes = StateDirectory.ReservationFile.Encode(generated.generation, new Reservation(generated.upTo));
-        if (!StateDirectory.ReservationFile.TryDecode(bytes, out var generation, out var read) || (generation, read.UpTo) != (generated.generation, generated.upTo)) return false;
+        var bytes = StateDirectory.ReservationFileFormat.Encode(generated.generation, new RingSequenceReservation(generated.upTo));
+        if (!StateDirectory.ReservationFileFormat.TryDecode(bytes, out var generation, out var read) || (generation, read.UpTo) != (generated.generation, generated.upTo)) return false;
         bytes[generated.bit / 8] ^= (byte)(1 << (generated.bit % 8));
-        return !StateDirectory.ReservationFile.TryDecode(bytes, out _, out _);
+        return !StateDirectory.ReservationFileFormat.TryDecode(bytes, out _, out _);
     });
 
     [Fact]
@@ -89,8 +89,8 @@ public sealed class PropertyTests
         report.Write(bytes);
         if (ConnectivityReport.Read(bytes) != report) return false;
         var handshake = new HandshakeBody(
-            (HandshakeKind)generated.kind, new Membership.Links.BodyTarget(new NodeId((ushort)generated.a), generated.b, new LinkId((byte)generated.c)), (byte)generated.a, (byte)generated.b,
-            generated.flag ? SealAlgorithm.AesGcm : SealAlgorithm.ChaCha20Poly1305, new IncarnationId(generated.a, generated.b), generated.c, new ChallengeBits(generated.a, generated.c), new ChallengeBits(generated.b, generated.a));
+            (HandshakeKind)generated.kind, new Membership.Links.DatagramDestination(new NodeId((ushort)generated.a), generated.b, new LinkId((byte)generated.c)), (byte)generated.a, (byte)generated.b,
+            generated.flag ? AeadAlgorithm.AesGcm : AeadAlgorithm.ChaCha20Poly1305, new IncarnationId(generated.a, generated.b), generated.c, new ChallengeBits(generated.a, generated.c), new ChallengeBits(generated.b, generated.a));
         handshake.Write(bytes, "0.1.0"u8);
         return HandshakeBody.TryRead(bytes, out var read) && read == handshake && !HandshakeBody.TryRead(bytes[1..], out _);
     });
@@ -106,9 +106,9 @@ public sealed class PropertyTests
         {
             at = (ulong)Math.Max(1, (long)at + step);
             var isStale = seen.Contains(at) || (highest >= 4096 && at <= highest - 4096);
-            if (window.IsStale(at) != isStale) return false;
+            if (window.IsDuplicateOrTooOld(at) != isStale) return false;
             if (isStale) continue;
-            window.Accept(at);
+            window.MarkSeen(at);
             seen.Add(at);
             highest = Math.Max(highest, at);
         }
@@ -126,11 +126,11 @@ public sealed class PropertyTests
     [Fact]
     public void Arbitrary_bytes_never_make_a_parser_throw_or_exceed_its_memory_bound()
     {
-        foreach (var createTarget in TargetTable.All)
+        foreach (var createTarget in FuzzTargetCatalog.All)
         {
             var target = createTarget();
             var runner = new InputRunner(target);
-            foreach (var seed in target.Seeds()) runner.WarmUp(seed.Bytes);
+            foreach (var seed in target.CreateSeedInputs()) runner.WarmUp(seed.Bytes);
             Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), bytes => runner.Run(bytes, out _) is null).Check(Config.QuickThrowOnFailure.WithMaxTest(100).WithName(target.Name));
         }
     }
@@ -155,7 +155,7 @@ public sealed class PropertyTests
         from seq in Numbers
         from aru in Numbers
         from other in Numbers
-        from requests in Gen.Choose(0, Token.RequestsMax)
+        from requests in Gen.Choose(0, Token.RetransmitRequestsMax)
         select WritePacketBody(Token.BytesMax, buffer =>
         {
             var token = new Token
@@ -165,15 +165,15 @@ public sealed class PropertyTests
                 Seq = new Seq(seq),
                 Aru = new Seq(Math.Min(aru, seq)),
                 AruNode = new NodeId((ushort)other),
-                FlowBytes = (uint)aru,
+                BytesSentLastRotation = (uint)aru,
                 BacklogBytes = (uint)other,
                 RecoveringNode = new NodeId((ushort)aru),
                 LastSender = new NodeId((ushort)seq),
                 IdleRotations = (byte)other,
-                HeldOut = new NodeSet(aru),
-                HeldOutSoFar = new NodeSet(other),
+                ExcludedNodes = new NodeSet(aru),
+                NodesExcludedThisRotation = new NodeSet(other),
             };
-            for (var i = 0; i < requests && (ulong)i < seq; i++) token.TryAddRequest(new SeqRange(new Seq(1 + (ulong)i), 1));
+            for (var i = 0; i < requests && (ulong)i < seq; i++) token.TryAddRetransmitRequest(new SeqRange(new Seq(1 + (ulong)i), 1));
             return token.Write(buffer);
         });
 
@@ -185,8 +185,8 @@ public sealed class PropertyTests
         from other in Numbers
         select WritePacketBody(JoinMessage.BytesMax, buffer =>
         {
-            var message = new JoinMessage(RingExamples.Table) { Epoch = (uint)epoch, Ring = ring, RingSequenceMax = other, Proposal = new NodeSet((ulong)proposal) };
-            foreach (var position in new NodeSet((ulong)rows)) message.SetRow(position, new ConnectivityRow(other, (uint)epoch, new NodeSet(other & 7)));
+            var message = new JoinMessage(RingExamples.Table) { GatherEpoch = (uint)epoch, LastInstalledRing = ring, HighestRingSequence = other, ProposedMembers = new NodeSet((ulong)proposal) };
+            foreach (var position in new NodeSet((ulong)rows)) message.SetConnectivityRow(position, new ConnectivityRow(other, (uint)epoch, new NodeSet(other & 7)));
             return message.Write(buffer);
         });
 
@@ -200,14 +200,14 @@ public sealed class PropertyTests
         select WritePacketBody(CommitToken.BytesMax, buffer =>
         {
             var token = new CommitToken(RingExamples.Table);
-            token.Begin(ring);
+            token.ResetForRing(ring);
             foreach (var position in new NodeSet(members))
             {
                 token.AddMember(position, aru, (uint)high, new NodeSet(aru & 7));
-                token.SetState(position, new OldRingState(old, new Seq(Math.Min(aru, high)), new Seq(high), new Seq(Math.Min(aru, high)), new NodeSet(high & 7), new NodeSet(aru & 7)));
+                token.SetOldRingState(position, new OldRingState(old, new Seq(Math.Min(aru, high)), new Seq(high), new Seq(Math.Min(aru, high)), new NodeSet(high & 7), new NodeSet(aru & 7)));
             }
 
-            token.Visits = (ushort)Math.Min(visits, 2 * token.Members.Count);
+            token.HopCount = (ushort)Math.Min(visits, 2 * token.Members.Count);
             return token.Write(buffer);
         });
 

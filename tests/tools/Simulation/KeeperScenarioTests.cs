@@ -17,12 +17,12 @@ public class KeeperScenarioTests
     public void Simulated_keeper_passes_the_shared_keeper_scenario(string name)
     {
         var timing = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 10, MaxStopTime = Second };
-        var world = new World(new WorldOptions { Nodes = 1, Keepers = timing }, 1, new KeyedHashCipherSuite());
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 1, KeeperTiming = timing }, 1, new KeyedHashCipherSuite());
         world.Hosts[0].Keeper.RenewLease(60 * Second);
         foreach (var step in KeeperScenario.Find(name).Steps) RunStep(step, world, world.Hosts[0].Keeper);
     }
 
-    private static void RunStep(string step, World world, VirtualKeeper keeper)
+    private static void RunStep(string step, SimulatedCluster world, VirtualKeeper keeper)
     {
         var words = step.Split(' ');
         var startNumber = ulong.TryParse(words[^1], out var hold) ? hold : 0;
@@ -46,5 +46,5 @@ public class KeeperScenarioTests
         }
     }
 
-    private static void Await(World world, Func<bool> condition) => Assert.True(world.RunTo(world.Now + (5 * Second), condition) || condition());
+    private static void Await(SimulatedCluster world, Func<bool> condition) => Assert.True(world.RunTo(world.Now + (5 * Second), condition) || condition());
 }

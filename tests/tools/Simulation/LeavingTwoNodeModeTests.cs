@@ -13,8 +13,8 @@ public sealed class LeavingTwoNodeModeTests
     public void Node_leaving_two_node_mode_during_a_partition_reassigns_no_lock_until_its_peer_rejoins()
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 1)];
-        var world = new World(new WorldOptions { Nodes = 3, Quorum = new QuorumOptions { Self = new(1), Voters = voters[..2], Mode = QuorumMode.TwoNode } }, 1, new KeyedHashCipherSuite());
-        world.History.HasOneQuoratePartition = false;
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 3, Quorum = new QuorumOptions { Self = new(1), Voters = voters[..2], Mode = QuorumMode.TwoNode } }, 1, new KeyedHashCipherSuite());
+        world.History.RequiresSingleQuoratePartition = false;
         foreach (var host in world.Hosts.Take(2)) host.Start(hasDisk: true);
         world.RunTo(5 * Second);
         foreach (var host in world.Hosts) host.StartLockClients(3, migrate: false);
@@ -37,12 +37,12 @@ public sealed class LeavingTwoNodeModeTests
         Assert.All(world.Hosts, static host => Assert.Equal((true, true), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
     }
 
-    private static void PartitionNode2(World world, int change)
+    private static void PartitionNode2(SimulatedCluster world, int change)
     {
         foreach (var other in new[] { 0, 2 })
         {
-            world.Network.Cut(1, other, 0, change);
-            world.Network.Cut(other, 1, 0, change);
+            world.Network.ChangeLinkBlockCount(1, other, 0, change);
+            world.Network.ChangeLinkBlockCount(other, 1, 0, change);
         }
     }
 }

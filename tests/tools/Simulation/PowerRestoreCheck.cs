@@ -4,7 +4,7 @@ using Membership.Virtual;
 namespace Membership.Simulation;
 
 /// <summary>Checks that the cluster powers fenced hosts back on in time after all faults have ended (I56). If no view is able to do so, a simulated operator does.</summary>
-internal sealed class PowerRestoreCheck(World world)
+internal sealed class PowerRestoreCheck(SimulatedCluster world)
 {
     private const long Second = 1_000_000_000;
 
@@ -22,17 +22,17 @@ internal sealed class PowerRestoreCheck(World world)
     {
         if (world.MaxBootTime == 0) return;
         var (timeWithActor, timeWithoutActor, stableTime) = (0L, 0L, world.WasAnyFencingRequested ? 0 : OperatorCommandTime);
-        while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsSwitchedOff)) && world.History.Violations.Count == 0)
+        while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsPoweredOffByFencing)) && world.History.Violations.Count == 0)
         {
             var actor = world.Hosts.FirstOrDefault(CanPowerOnHosts);
             if (actor is not null) CancelPowerOffRequests(actor);
             world.RunTo(world.Now + Second);
             if (actor is null) timeWithoutActor += Second;
             else timeWithActor += Second;
-            stableTime = actor is null || world.Hosts.Any(static host => host.IsSwitchedOff) ? 0 : stableTime + Second;
-            foreach (var host in world.Hosts.Where(static host => host.IsSwitchedOff))
+            stableTime = actor is null || world.Hosts.Any(static host => host.IsPoweredOffByFencing) ? 0 : stableTime + Second;
+            foreach (var host in world.Hosts.Where(static host => host.IsPoweredOffByFencing))
             {
-                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id)) host.SwitchOnByHand();
+                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id)) host.PowerOnManually();
                 else if (timeWithActor >= PowerOnTimeout) throw new InvariantViolationException("I56", $"node {host.Id} was fenced, and node {actor?.Id} did not power it back on within {timeWithActor / Second} s");
             }
         }
@@ -40,10 +40,10 @@ internal sealed class PowerRestoreCheck(World world)
         world.RunTo(world.Now + world.MaxBootTime, () => world.Hosts.All(static host => host.IsRunning));
     }
 
-    private void CancelPowerOffRequests(Host actor)
+    private void CancelPowerOffRequests(SimulatedHost actor)
     {
-        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id))) actor.Operate(new Operation.SwitchPower(host.Id, true));
+        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id))) actor.SubmitOperatorCommand(new Operation.SwitchPower(host.Id, true));
     }
 
-    private static bool CanPowerOnHosts(Host host) => host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
+    private static bool CanPowerOnHosts(SimulatedHost host) => host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
 }

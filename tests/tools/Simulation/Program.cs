@@ -44,18 +44,18 @@ internal static class CommandLine
         {
             return SoakCommand.Run(options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : GenerateSeeds(options, options.GetUInt64("seeds", 1)));
         }
-        var runOptions = new RunOptions(options.GetInt32("nodes", 5, min: 1, NodeTable.Max), ParseToggle(options, "contention"), ParseToggle(options, "owners"), ParseToggle(options, "fencing"));
+        var runOptions = new SimulationRunOptions(options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"), ParseToggle(options, "fencing"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }
 
     private static bool? ParseToggle(CommandOptions options, string name) => options.Has(name) ? true : options.Has($"no-{name}") ? false : null;
 
-    private static int RunCampaign(CommandOptions options, RunOptions runOptions)
+    private static int RunCampaign(CommandOptions options, SimulationRunOptions runOptions)
     {
-        var campaign = new Campaign(runOptions)
+        var campaign = new SimulationCampaign(runOptions)
         {
-            StopAfterFailures = options.GetInt32("failures", Campaign.FailuresMax),
+            StopAfterFailures = options.GetInt32("failures", SimulationCampaign.FailuresMax),
             CpuTimeLimit = options.GetDuration("cpu", TimeSpan.FromSeconds(1)),
         };
         var limit = options.GetDuration("minutes", TimeSpan.FromMinutes(1));
@@ -64,7 +64,7 @@ internal static class CommandLine
         var seeds = GenerateSeeds(options, count).Where(seed => !skipped.Contains(seed));
         campaign.Run(seeds, options.GetInt32("jobs", 1, min: 1), limit, Console.WriteLine);
         Console.WriteLine(campaign.FormatReport());
-        return campaign.Failed.Count > 0 || campaign.VoidRuns > campaign.Runs * Campaign.VoidShareMax ? 1 : 0;
+        return campaign.FailedRuns.Count > 0 || campaign.InconclusiveRunCount > campaign.RunCount * SimulationCampaign.MaxInconclusiveRunShare ? 1 : 0;
     }
 
     private static IEnumerable<ulong> GenerateSeeds(CommandOptions options, ulong count)
@@ -79,7 +79,7 @@ internal static class CommandLine
         for (var i = 0UL; i < count; i++) yield return random.NextUInt64() >> 16;
     }
 
-    private static int RunSingleSeed(CommandOptions options, RunOptions runOptions)
+    private static int RunSingleSeed(CommandOptions options, SimulationRunOptions runOptions)
     {
         var seed = options.GetUInt64("seed", 0);
         IReadOnlyList<int>? keep = options.GetUInt64List("keep", int.MaxValue) is { } kept ? [.. kept.Select(index => (int)index)] : null;
@@ -92,17 +92,17 @@ internal static class CommandLine
         return result.Outcome == RunOutcome.Failed ? 1 : 0;
     }
 
-    private static int Shrink(ulong seed, RunOptions runOptions)
+    private static int Shrink(ulong seed, SimulationRunOptions runOptions)
     {
-        if (Shrinker.Shrink(seed, runOptions, Console.WriteLine) is not { } kept)
+        if (FailingRunMinimizer.Shrink(seed, runOptions, Console.WriteLine) is not { } kept)
         {
             Console.WriteLine($"seed {seed} does not fail");
             return 0;
         }
-        var plan = Plan.Generate(SwarmSettings.Generate(seed, runOptions), seed);
+        var plan = SimulationPlan.Generate(RandomizedRunSettings.Generate(seed, runOptions), seed);
         foreach (var index in kept) Console.WriteLine($"{index,6}  {plan[index]}");
         Console.WriteLine(Simulator.Run(seed, runOptions, kept).Violations[0]);
-        Console.WriteLine($"replay: {Campaign.ReplayCommand(seed, runOptions)} --keep {string.Join(',', kept)}");
+        Console.WriteLine($"replay: {SimulationCampaign.ReplayCommand(seed, runOptions)} --keep {string.Join(',', kept)}");
         return 1;
     }
 }

@@ -25,29 +25,29 @@ internal static class RingCostTable
 
     private static string MeasureRow(int nodes)
     {
-        var world = new World(new WorldOptions { Nodes = nodes }, 1, new KeyedHashCipherSuite());
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = nodes }, 1, new KeyedHashCipherSuite());
         world.Network.Options = new NetworkOptions { Latency = 100_000 };
         foreach (var host in world.Hosts) host.Start(hasDisk: true);
-        var formed = world.RunTo(60 * Second, () => world.Hosts.All(host => host.View?.Members.Count == nodes)) ? world.Now : long.MaxValue;
+        var formed = world.RunTo(60 * Second, () => world.Hosts.All(host => host.LastRegularView?.Members.Count == nodes)) ? world.Now : long.MaxValue;
 
         world.RunTo(world.Now + (5 * Second));
-        var (bytes, start) = (world.Network.Bytes, world.Now);
+        var (bytes, start) = (world.Network.SentByteCount, world.Now);
         world.RunTo(start + (10 * Second));
-        var idle = (world.Network.Bytes - bytes) / 10.0 / nodes;
+        var idle = (world.Network.SentByteCount - bytes) / 10.0 / nodes;
 
-        bytes = world.Network.Bytes;
+        bytes = world.Network.SentByteCount;
         const int messages = 2000;
         for (var i = 0; i < messages; i++)
         {
             world.Hosts[i % nodes].Submit(Payload, DeliveryLevel.Agreed);
             world.RunTo(world.Now + 1_000_000);
         }
-        var rotation = world.Hosts[0].Node!.Counters.RotationNanoseconds / 1e6;
-        var perMessage = ((world.Network.Bytes - bytes) - (idle * nodes * messages / 1000.0)) / messages / nodes;
+        var rotation = world.Hosts[0].Node!.RingCounters.LastRotationNanoseconds / 1e6;
+        var perMessage = ((world.Network.SentByteCount - bytes) - (idle * nodes * messages / 1000.0)) / messages / nodes;
 
         var crashed = world.Now;
         world.Hosts[nodes / 2].Crash();
-        world.RunTo(crashed + (60 * Second), () => world.Hosts.All(host => !host.IsRunning || host.View?.Members.Count == nodes - 1));
+        world.RunTo(crashed + (60 * Second), () => world.Hosts.All(host => !host.IsRunning || host.LastRegularView?.Members.Count == nodes - 1));
         return string.Create(
             CultureInfo.InvariantCulture,
             $"| {nodes} | {rotation:F2} ms | {formed / 1e6:F0} ms | {(world.Now - crashed) / 1e6:F0} ms | {idle:F0} | {perMessage:F0} |");

@@ -25,7 +25,7 @@ public class SimulationTests(ITestOutputHelper output)
             var keepIndex = Array.IndexOf(fields, "keep");
             IReadOnlyList<int>? keep = keepIndex < 0 ? null : [.. fields[keepIndex + 1].Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
 
-            var result = Simulator.Run(seed, new RunOptions(nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false, fields.Contains("fencing")), keep);
+            var result = Simulator.Run(seed, new SimulationRunOptions(nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false, fields.Contains("fencing")), keep);
 
             Assert.True(result.Outcome != RunOutcome.Failed, $"seed {seed}: {string.Join('\n', result.Violations)}");
         }
@@ -35,50 +35,50 @@ public class SimulationTests(ITestOutputHelper output)
     public void Random_seeds_violate_no_invariant()
     {
         // The campaign in test.sh runs thousands of seeds. This is the small share that every `dotnet test` runs.
-        var baseSeed = (ulong)FreshSeed.Next() << 10;
+        var baseSeed = (ulong)TestSeedSource.Next() << 10;
         output.WriteLine($"base seed {baseSeed}: seeds {baseSeed} to {baseSeed + RandomSeedCount - 1}");
-        var campaign = new Campaign(new RunOptions());
+        var campaign = new SimulationCampaign(new SimulationRunOptions());
 
         campaign.Run(Enumerable.Range(0, RandomSeedCount).Select(number => baseSeed + (ulong)number), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.Failed.Count == 0, $"base seed {baseSeed}: {string.Join('\n', campaign.Failed.Select(run => $"{run.Seed}: {run.Violations[0]}"))}");
+        Assert.True(campaign.FailedRuns.Count == 0, $"base seed {baseSeed}: {string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}"))}");
     }
 
     [Fact]
     public void Lock_contention_during_membership_changes_violates_no_invariant()
     {
         var random = new SeededRandom(86);
-        var campaign = new Campaign(new RunOptions(LockContention: true));
+        var campaign = new SimulationCampaign(new SimulationRunOptions(LockContention: true));
 
         campaign.Run(Enumerable.Range(0, ContentionSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.Failed.Count == 0, string.Join('\n', campaign.Failed.Select(run => $"{run.Seed}: {run.Violations[0]}")));
+        Assert.True(campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
     [Fact]
     public void Exclusive_resources_never_run_twice_and_all_resources_recover_in_time()
     {
         var random = new SeededRandom(87);
-        var campaign = new Campaign(new RunOptions(KeeperFaults: true));
+        var campaign = new SimulationCampaign(new SimulationRunOptions(KeeperFaults: true));
 
         campaign.Run(Enumerable.Range(0, KeeperFaultSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.Failed.Count == 0, string.Join('\n', campaign.Failed.Select(run => $"{run.Seed}: {run.Violations[0]}")));
+        Assert.True(campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
     [Fact]
     public void Hosts_are_fenced_when_recovery_requires_it_and_are_powered_back_on()
     {
         var random = new SeededRandom(88);
-        var campaign = new Campaign(new RunOptions(Fencing: true));
+        var campaign = new SimulationCampaign(new SimulationRunOptions(Fencing: true));
 
         campaign.Run(Enumerable.Range(0, KeeperFaultSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.Failed.Count == 0, string.Join('\n', campaign.Failed.Select(run => $"{run.Seed}: {run.Violations[0]}")));
+        Assert.True(campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
     [Theory]

@@ -22,7 +22,7 @@ public enum RunOutcome
 }
 
 /// <summary>The outcome and statistics of one simulation run.</summary>
-public sealed record RunResult(
+public sealed record SimulationRunResult(
     ulong Seed, RunOutcome Outcome, IReadOnlyList<Violation> Violations, ulong TraceHash, TimeSpan Simulated, TimeSpan ProcessingTime, long Events,
     int Views, long Sends, long Deliveries, int[] Steps, long[] NetworkFaults, TimeSpan Convergence, GroupStatistics Groups, FencingStatistics Power);
 
@@ -46,42 +46,42 @@ public static class Simulator
     private static readonly TimeSpan HoldDownMax = TimeSpan.FromSeconds(60);
 
     /// <summary>Simulates one seed. <paramref name="keep"/> lists the indexes of the plan's steps to execute; null executes all of them.</summary>
-    public static RunResult Run(ulong seed, RunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
+    public static SimulationRunResult Run(ulong seed, SimulationRunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
     {
-        var swarm = SwarmSettings.Generate(seed, options ?? new RunOptions());
-        var plan = Plan.Generate(swarm, seed);
+        var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
+        var plan = SimulationPlan.Generate(swarm, seed);
         return Run(seed, swarm, keep is null ? plan : [.. keep.Select(index => plan[index])], trace);
     }
 
-    public static RunResult Run(ulong seed, SwarmSettings swarm, IReadOnlyList<Step> steps, Action<string>? trace)
+    public static SimulationRunResult Run(ulong seed, RandomizedRunSettings swarm, IReadOnlyList<PlanStep> steps, Action<string>? trace)
     {
         var began = Stopwatch.GetTimestamp();
         ICipherSuite ciphers = swarm.HasRealCipher ? new AesGcmSuite() : new KeyedHashCipherSuite();
-        var world = new World(swarm.World, seed, ciphers) { TraceSink = trace };
+        var world = new SimulatedCluster(swarm.ClusterOptions, seed, ciphers) { TraceSink = trace };
         world.Network.Options = swarm.Network;
         var random = new SeededRandom(seed).Fork(9);
-        var witness = swarm.World.Quorum is { Witness: not WitnessAlgorithm.None } quorum ? new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes) : null;
-        var runner = new StepRunner(world, swarm.World, steps, random.Fork(1)) { Witness = witness };
+        var witness = swarm.ClusterOptions.Quorum is { Witness: not WitnessAlgorithm.None } quorum ? new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes) : null;
+        var runner = new PlanStepRunner(world, swarm.ClusterOptions, steps, random.Fork(1)) { Witness = witness };
         var convergence = TimeSpan.Zero;
         var violations = new List<Violation>();
         var isVoid = false;
         try
         {
-            world.History.HasOneQuoratePartition = swarm.HasSingleQuoratePartition;
-            world.History.ChecksExclusiveIntervals = swarm.HasExclusiveTimes;
-            world.History.HasContinuity = witness is null;
+            world.History.RequiresSingleQuoratePartition = swarm.HasSingleQuoratePartition;
+            world.History.ChecksExclusiveIntervals = swarm.HasDisjointExclusivePeriods;
+            world.History.RequiresPrimaryViewOverlap = witness is null;
             world.ChecksStartsBeforeFencing = swarm.HasSingleQuoratePartition;
             if (swarm.HasSingleQuoratePartition && !swarm.FaultKinds.Contains(StepKind.CrashWithoutDisk)) world.EnableOperatorCommandCheck();
             swarm.ScheduleUpgrades(world, seed);
-            StartAll(world, swarm, random);
+            StartAllHosts(world, swarm, random);
             swarm.ScheduleQuorumChanges(world, seed);
             swarm.ScheduleOperatorCommands(world, seed);
             swarm.ScheduleConfirmDownCommands(world, seed);
-            swarm.ScheduleMoves(world, seed);
+            swarm.ScheduleResourceMoves(world, seed);
             if (swarm.Contention is { } contention) world.StartLockContention(contention);
-            else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClients, swarm.LockClientsMigrate);
+            else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClientsPerNode, swarm.LockClientsMigrate);
             swarm.ScheduleConfigurationChanges(world, seed);
-            if (world.RunTo((long)SwarmSettings.FaultPhaseDuration.TotalNanoseconds)) convergence = Converge(world, swarm, runner, seed);
+            if (world.RunTo((long)RandomizedRunSettings.FaultPhaseDuration.TotalNanoseconds)) convergence = EndFaultsAndConverge(world, swarm, runner, seed);
         }
         catch (OutsideGuaranteesException)
         {
@@ -93,11 +93,11 @@ public static class Simulator
         }
         violations.AddRange(world.History.Violations);
         var outcome = violations.Count > 0 ? RunOutcome.Failed
-            : isVoid || world.History.Deliveries < DeliveriesMin || world.History.RegularViews < ViewsMin ? RunOutcome.Void : RunOutcome.Passed;
-        return new RunResult(
+            : isVoid || world.History.DeliveryCount < DeliveriesMin || world.History.RegularViewCount < ViewsMin ? RunOutcome.Void : RunOutcome.Passed;
+        return new SimulationRunResult(
             seed, outcome, violations, world.TraceHash, TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
-            world.History.RegularViews, world.History.Sends, world.History.Deliveries, runner.StepCounts,
-            [world.Network.Lost, world.Network.Duplicated, world.Network.Reordered, world.Network.Corrupted, world.Network.Replayed], convergence,
+            world.History.RegularViewCount, world.History.SendCount, world.History.DeliveryCount, runner.StepCounts,
+            [world.Network.LostDatagramCount, world.Network.DuplicatedDatagramCount, world.Network.ReorderedDatagramCount, world.Network.CorruptedDatagramCount, world.Network.ReplayedDatagramCount], convergence,
             world.GroupStatistics, world.FencingStatistics);
     }
 
@@ -113,33 +113,33 @@ public static class Simulator
     private static string[] GetTopStackFrames(Exception thrown) =>
         [.. (thrown.StackTrace ?? "").Split('\n').Take(StackFramesShown).Select(line => line.Split(" in ")[0].Trim())];
 
-    private static void StartAll(World world, SwarmSettings swarm, SeededRandom random)
+    private static void StartAllHosts(SimulatedCluster world, RandomizedRunSettings swarm, SeededRandom random)
     {
         var isSimultaneous = random.Chance(0.5);
         foreach (var host in world.Hosts)
         {
             host.ClockOffset = random.Between(0, 1_000_000 * Second);
-            if (swarm.HasDrift) host.ClockDriftPpm = swarm.GetDriftPpm(random.Between(-200, 200));
-            host.DiskLatency = (long)random.LogBetween(50_000, 200_000_000);
+            if (swarm.HasClockDrift) host.ClockDriftPpm = swarm.GetDriftPpm(random.Between(-200, 200));
+            host.DiskLatency = (long)random.NextLogUniform(50_000, 200_000_000);
             if (isSimultaneous) host.Start(hasDisk: true);
             else world.ScheduleAt(random.Between(0, 2 * Second), () => host.Start(hasDisk: true));
         }
     }
 
     /// <summary>Ends all faults, and checks that the nodes form one view, deliver every message and then remain stable. Returns the time that convergence took.</summary>
-    private static TimeSpan Converge(World world, SwarmSettings swarm, StepRunner runner, ulong seed)
+    private static TimeSpan EndFaultsAndConverge(SimulatedCluster world, RandomizedRunSettings swarm, PlanStepRunner runner, ulong seed)
     {
         runner.EndAllFaults();
         swarm.RestoreInitialConfiguration(world);
-        world.EndFreezes();
+        world.WakeFrozenLockClients();
         new PowerRestoreCheck(world).WaitUntilAllPoweredOn();
         var began = world.Now;
-        if (swarm.Contention is null) EndLocks(world);
-        var bound = (3 * (swarm.World.Token + swarm.World.Consensus)) + MergeAllowance + (runner.CanHoldDown ? HoldDownMax : TimeSpan.Zero) + (swarm.ConfigurationChangeInterval is null ? TimeSpan.Zero : MergeAllowance);
+        if (swarm.Contention is null) StopAllLockClients(world);
+        var bound = (3 * (swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout)) + MergeAllowance + (runner.MayHaveNodeInHoldDown ? HoldDownMax : TimeSpan.Zero) + (swarm.ConfigurationChangeInterval is null ? TimeSpan.Zero : MergeAllowance);
         var deadline = began + (long)bound.TotalNanoseconds;
 
         // Silence that began during the faults can still cause a peer to be declared down. The calm period (I15) starts only after that timeout.
-        world.RunTo(began + (2 * (long)swarm.World.LinkDown.TotalNanoseconds));
+        world.RunTo(began + (2 * (long)swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds));
         var check = 0;
         var settled = world.RunTo(deadline, () => ++check % 64 == 0 && IsSettled(world));
         if (world.History.Violations.Count > 0) return TimeSpan.Zero;
@@ -147,23 +147,23 @@ public static class Simulator
         var (convergedAt, calmSince) = (world.Now, world.Now);
         if (settled)
         {
-            if (swarm.World.Keepers is not null)
+            if (swarm.ClusterOptions.KeeperTiming is not null)
             {
-                new AvailabilityCheck(world, swarm, seed).Verify();
+                new AvailabilityCheck(world, swarm, seed).VerifyFailoverAfterPowerLoss();
                 world.RunTo(world.Now + (long)MergeAllowance.TotalNanoseconds, () => ++check % 64 == 0 && IsSettled(world));
                 calmSince = world.Now;
             }
 
             world.RunTo(calmSince + Second);
             if (swarm.Contention is not null) calmSince = DrainLockContention(world, swarm);
-            foreach (var host in world.Hosts) runner.Submit(host, 100, 3, host.Position % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
+            foreach (var host in world.Hosts) runner.Submit(host, 100, 3, host.NodeIndex % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
             runner.SendToGroupsWhenQuiet();
             swarm.RevertOperatorCommands(world);
             world.RunTo(calmSince + (QuietPeriod.Ticks * 100 / 2));
             CheckIdleRingLatency(world, runner, world.Hosts[(int)(seed % (ulong)world.Hosts.Count)]);
             world.RunTo(calmSince + (long)QuietPeriod.TotalNanoseconds);
         }
-        else EndLocks(world);
+        else StopAllLockClients(world);
         if (world.History.Violations.Count > 0) return TimeSpan.Zero;
         foreach (var host in world.Hosts)
         {
@@ -172,37 +172,37 @@ public static class Simulator
             host.CheckResourcesAtRest();
             host.CheckLocksAtRest();
             host.CheckDecisionReplay();
-            world.History.Ended(host.Incarnation, world.Now);
+            world.History.RecordEndOfObservation(host.IncarnationIndex, world.Now);
         }
-        world.History.Finish(new HistoryEnding
+        world.History.RunFinalChecks(new HistoryEnding
         {
             IsQuiesced = true,
             StableSince = settled ? calmSince : null,
-            Cliques = [[.. world.Hosts.Select(host => host.Incarnation)]],
+            ConnectedPartitions = [[.. world.Hosts.Select(host => host.IncarnationIndex)]],
         });
         return TimeSpan.FromMicroseconds((convergedAt - began) / 1000);
     }
 
-    private static void EndLocks(World world)
+    private static void StopAllLockClients(SimulatedCluster world)
     {
         foreach (var host in world.Hosts) host.StopLockClients();
     }
 
     /// <summary>Lets clients contend for locks without faults, and then has them release everything. Returns the time from which all nodes should be idle.</summary>
-    private static long DrainLockContention(World world, SwarmSettings swarm)
+    private static long DrainLockContention(SimulatedCluster world, RandomizedRunSettings swarm)
     {
         world.BeginFaultFreePhase();
         world.RunTo(world.Now + (2 * Second));
-        EndLocks(world);
+        StopAllLockClients(world);
         var check = 0;
         world.RunTo(world.Now + (long)MergeAllowance.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // each waiter in turn acquires its lock and releases it
-        var idleAt = world.Now + (2 * (long)swarm.World.LinkDown.TotalNanoseconds);   // a node that lost a member of its view waits this long
+        var idleAt = world.Now + (2 * (long)swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds);   // a node that lost a member of its view waits this long
         world.RunTo(idleAt);
         return idleAt;
     }
 
     /// <summary>Checks D5: the node that holds the token of an idle ring releases it on request. A message must reach all nodes within two rotations, without waiting for the hold time.</summary>
-    private static void CheckIdleRingLatency(World world, StepRunner runner, Host sender)
+    private static void CheckIdleRingLatency(SimulatedCluster world, PlanStepRunner runner, SimulatedHost sender)
     {
         if (world.History.Violations.Count > 0) return;
         var network = world.Network.Options;
@@ -223,13 +223,13 @@ public static class Simulator
         throw new InvariantViolationException("D5", $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
     }
 
-    private static bool IsSettled(World world)
+    private static bool IsSettled(SimulatedCluster world)
     {
-        var view = world.Hosts[0].View;
+        var view = world.Hosts[0].LastRegularView;
         if (view is null || view.Members.Count != world.Hosts.Count) return false;
         foreach (var host in world.Hosts)
         {
-            if (host.Node is not { State: TotemState.Operational, QueuedBytes: 0 } || host.View is not { } own || own.Id != view.Id) return false;
+            if (host.Node is not { RingState: TotemState.Operational, QueuedBytes: 0 } || host.LastRegularView is not { } own || own.Id != view.Id) return false;
         }
         return true;
     }

@@ -30,14 +30,14 @@ public class SimulatorComponentTests
     [InlineData(1000, 1200, 600)]
     public void Reduced_path_MTU_causes_no_view_change(int token, int consensus, int linkDown)
     {
-        var world = new World(new WorldOptions { Nodes = 3, Token = TimeSpan.FromMilliseconds(token), Consensus = TimeSpan.FromMilliseconds(consensus), LinkDown = TimeSpan.FromMilliseconds(linkDown) }, 1, new KeyedHashCipherSuite());
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 3, TokenTimeout = TimeSpan.FromMilliseconds(token), ConsensusTimeout = TimeSpan.FromMilliseconds(consensus), LinkDownTimeout = TimeSpan.FromMilliseconds(linkDown) }, 1, new KeyedHashCipherSuite());
         var views = 0;
         world.ViewInstalled = (_, _) => views++;
         foreach (var host in world.Hosts) host.Start(hasDisk: true);
         world.RunTo(10_000_000_000);
         views = 0;
 
-        world.Network.ReducedPathBytes = 1472;
+        world.Network.ReducedPathMtuBytes = 1472;
         world.Hosts[0].Submit(new byte[8000], DeliveryLevel.Agreed);
         world.RunTo(20_000_000_000);
 
@@ -80,11 +80,11 @@ public class SimulatorComponentTests
         disk.BeginWrite(2048);
 
         disk.Crash(isDamaged: false);
-        Assert.Equal(1024UL, disk.Read());
+        Assert.Equal(1024UL, disk.ReadHighestRingSequence());
 
         disk.BeginWrite(2048);
         disk.Crash(isDamaged: true);
-        Assert.Equal(1024 + VirtualDisk.UnreadableSkip, disk.Read());
+        Assert.Equal(1024 + VirtualDisk.SequencesSkippedIfUnreadable, disk.ReadHighestRingSequence());
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public class SimulatorComponentTests
             disk.BeginWrite(value * 1024);
             disk.CompleteWrite();
 
-            Assert.Equal(value * 1024, disk.Read());
+            Assert.Equal(value * 1024, disk.ReadHighestRingSequence());
         }
     }
 
@@ -127,9 +127,9 @@ public class SimulatorComponentTests
     [Fact]
     public void Same_seed_generates_the_same_plan_and_another_seed_does_not()
     {
-        var swarm = SwarmSettings.Generate(77, new RunOptions());
+        var swarm = RandomizedRunSettings.Generate(77, new SimulationRunOptions());
 
-        Assert.Equal(Plan.Generate(swarm, 77), Plan.Generate(SwarmSettings.Generate(77, new RunOptions()), 77));
-        Assert.NotEqual(Plan.Generate(swarm, 77), Plan.Generate(SwarmSettings.Generate(78, new RunOptions()), 78));
+        Assert.Equal(SimulationPlan.Generate(swarm, 77), SimulationPlan.Generate(RandomizedRunSettings.Generate(77, new SimulationRunOptions()), 77));
+        Assert.NotEqual(SimulationPlan.Generate(swarm, 77), SimulationPlan.Generate(RandomizedRunSettings.Generate(78, new SimulationRunOptions()), 78));
     }
 }

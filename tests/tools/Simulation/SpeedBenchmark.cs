@@ -9,8 +9,8 @@ namespace Membership.Simulation;
 /// <summary>The benchmark of the simulator's own speed: five nodes, 100 messages/s, 2 ms per hop, one core, and every event checked.</summary>
 internal static class SpeedBenchmark
 {
-    private const int Nodes = 5;
-    private const int Runs = 10;
+    private const int NodeCount = 5;
+    private const int RunCount = 10;
     private const int SecondsPerRun = 60;
     private const long MessageInterval = 10_000_000;
     private const long Second = 1_000_000_000;
@@ -22,25 +22,25 @@ internal static class SpeedBenchmark
         Run(new KeyedHashCipherSuite());   // warm up the JIT compiler
         var started = Stopwatch.GetTimestamp();
         var delivered = 0L;
-        for (var i = 0; i < Runs; i++) delivered += Run(i == Runs - 1 ? new AesGcmSuite() : new KeyedHashCipherSuite());
+        for (var i = 0; i < RunCount; i++) delivered += Run(i == RunCount - 1 ? new AesGcmSuite() : new KeyedHashCipherSuite());
         var elapsedSeconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{Nodes} nodes, 100 messages/s, hop 2 ms: {Runs * SecondsPerRun} s simulated in {elapsedSeconds:F2} s on one core ({Runs * SecondsPerRun / elapsedSeconds:F0} x real time), {delivered} deliveries");
+            $"{NodeCount} nodes, 100 messages/s, hop 2 ms: {RunCount * SecondsPerRun} s simulated in {elapsedSeconds:F2} s on one core ({RunCount * SecondsPerRun / elapsedSeconds:F0} x real time), {delivered} deliveries");
     }
 
     private static long Run(ICipherSuite ciphers)
     {
-        var world = new World(new WorldOptions { Nodes = Nodes }, 1, ciphers);
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = NodeCount }, 1, ciphers);
         world.Network.Options = new NetworkOptions { Latency = 2_000_000 };
         var delivered = 0L;
         world.MessageDelivered = (_, _, _) => delivered++;
         foreach (var host in world.Hosts) host.Start(hasDisk: true);
-        world.RunTo(60 * Second, () => world.Hosts.All(host => host.View?.Members.Count == Nodes));
+        world.RunTo(60 * Second, () => world.Hosts.All(host => host.LastRegularView?.Members.Count == NodeCount));
         var start = world.Now;
         for (var i = 0; i < SecondsPerRun * Second / MessageInterval; i++)
         {
-            world.Hosts[i % Nodes].Submit(Payload, DeliveryLevel.Agreed);
+            world.Hosts[i % NodeCount].Submit(Payload, DeliveryLevel.Agreed);
             world.RunTo(start + ((i + 1) * MessageInterval));
         }
 

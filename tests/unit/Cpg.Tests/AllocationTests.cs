@@ -18,13 +18,13 @@ public sealed class AllocationTests
         var payload = new byte[1000];
         for (var i = 0; i < 100; i++) SendAndDeliver(core, effects, slot, payload);
 
-        var allocated = Allocations.Measure(() =>
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
         {
             for (var i = 0; i < 10_000; i++) SendAndDeliver(core, effects, slot, payload);
         });
 
         Assert.Equal(0, allocated);
-        Assert.Equal(100 + (Allocations.Rounds * 10_000), effects.Messages);
+        Assert.Equal(100 + (AllocationMeter.RoundCount * 10_000), effects.DeliveredMessageCount);
     }
 
     [Fact]
@@ -38,25 +38,25 @@ public sealed class AllocationTests
         }
 
         effects.DeliverControlMessages(core);
-        Assert.Equal(200_000, core.Counters.Changes);
-        Assert.Equal(1000, core.Groups.Count());
+        Assert.Equal(200_000, core.Counters.MembershipChangeCount);
+        Assert.Equal(1000, core.GroupNames.Count());
         Assert.Equal(200, core.MembersOf("group 999").Count);
         var payload = new byte[100];
         for (var i = 0u; i < 100; i++) SendAndDeliver(core, effects, 1 + i, payload);
 
-        var allocated = Allocations.Measure(() =>
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
         {
             for (var i = 0u; i < 10_000; i++) SendAndDeliver(core, effects, 1 + (i * 17), payload);
         });
 
         Assert.Equal(0, allocated);
-        Assert.Equal(100 + (Allocations.Rounds * 10_000), effects.Messages);
+        Assert.Equal(100 + (AllocationMeter.RoundCount * 10_000), effects.DeliveredMessageCount);
     }
 
     private static void SendAndDeliver(CpgNode core, NonAllocatingEffects effects, uint slot, ReadOnlySpan<byte> payload)
     {
         core.Send(slot, payload, DeliveryLevel.Agreed, effects);
-        core.OnMessage(effects.CreateDelivery(), effects.Last, effects);
+        core.OnMessage(effects.CreateDelivery(), effects.LastSubmittedMessage, effects);
     }
 
     private static CpgNode CreateSingleNode(NonAllocatingEffects effects)
@@ -72,39 +72,39 @@ public sealed class AllocationTests
         public static readonly ViewMember Self = new(new NodeId(1), 1);
         public static readonly RingId Ring = new(new NodeId(1), 1, 1);
 
-        private readonly byte[] _last = new byte[2000];
-        private readonly List<byte[]> _control = [];
+        private readonly byte[] _lastMessageBuffer = new byte[2000];
+        private readonly List<byte[]> _controlMessages = [];
         private int _length;
         private ulong _counter;
 
-        public long Messages { get; private set; }
+        public long DeliveredMessageCount { get; private set; }
 
-        public ReadOnlySpan<byte> Last => _last.AsSpan(0, _length);
+        public ReadOnlySpan<byte> LastSubmittedMessage => _lastMessageBuffer.AsSpan(0, _length);
 
         public Delivery CreateDelivery() => new(Ring, new Seq(_counter), 0, Self.Node, Self.Incarnation, _counter, DeliveryLevel.Agreed, 2);
 
         /// <summary>Delivers all control messages submitted so far.</summary>
         public void DeliverControlMessages(CpgNode core)
         {
-            foreach (var message in _control) core.OnMessage(CreateDelivery(), message, this);
-            _control.Clear();
+            foreach (var message in _controlMessages) core.OnMessage(CreateDelivery(), message, this);
+            _controlMessages.Clear();
         }
 
         public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level)
         {
-            header.CopyTo(_last);
-            payload.CopyTo(_last.AsSpan(header.Length));
+            header.CopyTo(_lastMessageBuffer);
+            payload.CopyTo(_lastMessageBuffer.AsSpan(header.Length));
             _length = header.Length + payload.Length;
             return new SubmitResult(SubmitStatus.Accepted, ++_counter);
         }
 
-        public void SubmitControl(ReadOnlySpan<byte> payload) => _control.Add(payload.ToArray());
+        public void SubmitControl(ReadOnlySpan<byte> payload) => _controlMessages.Add(payload.ToArray());
 
         public void Changed(GroupChange change)
         {
         }
 
-        public void Message(in GroupDelivery message, ReadOnlySpan<byte> payload) => Messages++;
+        public void Message(in GroupDelivery message, ReadOnlySpan<byte> payload) => DeliveredMessageCount++;
 
         public void Dropped(ulong counter)
         {

@@ -13,39 +13,39 @@ public sealed class FuzzTests(ITestOutputHelper output)
     [Fact]
     public void Random_and_corrupted_messages_are_dropped_identically_on_all_members()
     {
-        var seed = FreshSeed.Next();
+        var seed = TestSeedSource.Next();
         output.WriteLine($"seed {seed}");
         var random = new Random(seed);
         var channel = new OrderedChannel(3, seed);
-        channel.Form([0, 1, 2]);
+        channel.FormViews([0, 1, 2]);
         channel.Settle();
         foreach (var node in channel.Nodes) node.Join(1, "a");
         channel.Settle();
         for (var round = 0; round < Rounds; round++)
         {
             channel.Nodes[random.Next(3)].SubmitRaw(CorruptedMessage(random, channel.Nodes[0].Ring!.Id)); // not null: the ring was formed above
-            if (random.Next(1000) == 0) channel.Form([0], [1, 2]);
+            if (random.Next(1000) == 0) channel.FormViews([0], [1, 2]);
             if (random.Next(500) != 0) continue;
-            channel.Form([0, 1, 2]);
+            channel.FormViews([0, 1, 2]);
             for (var i = random.Next(300); i > 0; i--)
             {
                 channel.Nodes[random.Next(3)].OrderNext();
                 channel.Nodes[random.Next(3)].DeliverNext();
             }
 
-            if (random.Next(2) == 0) channel.Form([0, 1, 2]);
+            if (random.Next(2) == 0) channel.FormViews([0, 1, 2]);
             channel.Settle();
             AssertSameGroups(channel);
         }
 
-        channel.Form([0, 1, 2]);
+        channel.FormViews([0, 1, 2]);
         channel.Settle();
         AssertSameGroups(channel);
         var counters = channel.Nodes[0].Core.Counters;
         foreach (var error in Enum.GetValues<GroupError>())
         {
-            output.WriteLine($"{error} {counters.Dropped(error)}");
-            if (error != GroupError.TooMany) Assert.True(counters.Dropped(error) > 0, $"the fuzzer never triggered {error}");
+            output.WriteLine($"{error} {counters.GetDroppedCount(error)}");
+            if (error != GroupError.TooMany) Assert.True(counters.GetDroppedCount(error) > 0, $"the fuzzer never triggered {error}");
         }
     }
 
@@ -75,7 +75,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         List<long> MeasureAllocations(byte[][] messages)
         {
-            var lists = new JoinLists();
+            var lists = new JoinListExchange();
             lists.Begin(view);
             List<long> bytes = [];
             foreach (var message in messages)
@@ -95,14 +95,14 @@ public sealed class FuzzTests(ITestOutputHelper output)
     {
         var member = new ViewMember(new Links.NodeId(1), 1);
         var ring = new RingId(member.Node, 1, 1);
-        var lists = new JoinLists();
+        var lists = new JoinListExchange();
         lists.Begin(new View(ViewId.Regular(ring), [member], null, [member], []));
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, 0, ring);
 
         Assert.Equal(GroupError.Malformed, lists.AddPart(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), message.AsSpan(0, length)));
         Assert.True(lists.IsComplete);
-        Assert.Empty(lists.All[0].List.Parts);
+        Assert.Empty(lists.ListsByMember[0].List.Parts);
     }
 
     private static void AssertSameGroups(OrderedChannel channel)
@@ -110,8 +110,8 @@ public sealed class FuzzTests(ITestOutputHelper output)
         var first = channel.Nodes[0].Core;
         foreach (var node in channel.Nodes)
         {
-            Assert.Equal(first.Groups, node.Core.Groups);
-            foreach (var group in first.Groups) Assert.Equal(first.MembersOf(group), node.Core.MembersOf(group));
+            Assert.Equal(first.GroupNames, node.Core.GroupNames);
+            foreach (var group in first.GroupNames) Assert.Equal(first.MembersOf(group), node.Core.MembersOf(group));
         }
     }
 

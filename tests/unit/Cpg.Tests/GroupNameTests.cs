@@ -15,7 +15,7 @@ public sealed class GroupNameTests
     [InlineData("<b>&\"'")]
     public void Ordinary_names_are_allowed(string name)
     {
-        Assert.Null(GroupName.Check(name));
+        Assert.Null(GroupName.Validate(name));
         Assert.True(GroupName.IsWellFormed(Encoding.UTF8.GetBytes(name)));
     }
 
@@ -35,7 +35,7 @@ public sealed class GroupNameTests
     [InlineData("\ufdd0", "unassigned character")]
     public void Misleading_or_terminal_unsafe_names_are_rejected_with_a_reason(string name, string expectedReason)
     {
-        var error = GroupName.Check(name);
+        var error = GroupName.Validate(name);
 
         Assert.Contains(expectedReason, error, StringComparison.Ordinal);
         Assert.DoesNotContain(error!, char.IsControl); // not null: checked by Assert.Contains
@@ -44,17 +44,17 @@ public sealed class GroupNameTests
     [Fact]
     public void Unpaired_surrogate_is_rejected()
     {
-        Assert.Contains("an unpaired surrogate (U+D800) at position 1", GroupName.Check("\ud800"), StringComparison.Ordinal);
-        Assert.Contains("an unpaired surrogate (U+DC00) at position 2", GroupName.Check("a\udc00b"), StringComparison.Ordinal);
+        Assert.Contains("an unpaired surrogate (U+D800) at position 1", GroupName.Validate("\ud800"), StringComparison.Ordinal);
+        Assert.Contains("an unpaired surrogate (U+DC00) at position 2", GroupName.Validate("a\udc00b"), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Name_is_limited_to_255_bytes()
     {
-        Assert.Null(GroupName.Check(new string('a', 255)));
-        Assert.Contains("256 bytes", GroupName.Check(new string('a', 256)), StringComparison.Ordinal);
-        Assert.Contains("258 bytes", GroupName.Check(new string('ß', 129)), StringComparison.Ordinal);
-        Assert.Contains("The maximum is 255", GroupName.Check(new string('a', 1 << 20)), StringComparison.Ordinal);
+        Assert.Null(GroupName.Validate(new string('a', 255)));
+        Assert.Contains("256 bytes", GroupName.Validate(new string('a', 256)), StringComparison.Ordinal);
+        Assert.Contains("258 bytes", GroupName.Validate(new string('ß', 129)), StringComparison.Ordinal);
+        Assert.Contains("The maximum is 255", GroupName.Validate(new string('a', 1 << 20)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -71,7 +71,7 @@ public sealed class GroupNameTests
     public void Unassigned_character_is_rejected_locally_but_accepted_from_a_peer()
     {
         // All members must accept or drop a join identically, even if their runtimes have different Unicode tables.
-        Assert.NotNull(GroupName.Check("\u0378"));
+        Assert.NotNull(GroupName.Validate("\u0378"));
         Assert.True(GroupName.IsWellFormed("\u0378"u8));
     }
 

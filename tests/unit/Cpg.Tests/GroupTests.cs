@@ -11,8 +11,8 @@ public sealed class GroupTests
     public void Joins_are_delivered_in_the_same_order_on_all_nodes_and_slots_start_at_one()
     {
         var channel = CreateFormedChannel(2);
-        Assert.Equal(new JoinResult(GroupStatus.Accepted, 1), channel.Nodes[0].Join(7, "a"));
-        Assert.Equal(new JoinResult(GroupStatus.Accepted, 2), channel.Nodes[0].Join(7, "b"));
+        Assert.Equal(new JoinResult(GroupRequestStatus.Accepted, 1), channel.Nodes[0].Join(7, "a"));
+        Assert.Equal(new JoinResult(GroupRequestStatus.Accepted, 2), channel.Nodes[0].Join(7, "b"));
         Assert.Empty(channel.Nodes[0].Changes);
 
         channel.Settle();
@@ -20,7 +20,7 @@ public sealed class GroupTests
         string[] expected = ["view (1 2)", "a: Join +(1.7) -() = (1.7)", "b: Join +(1.7) -() = (1.7)"];
         Assert.Equal(expected, channel.Nodes[0].Log);
         Assert.Equal(expected, channel.Nodes[1].Log);
-        Assert.Equal(["a", "b"], channel.Nodes[1].Core.Groups);
+        Assert.Equal(["a", "b"], channel.Nodes[1].Core.GroupNames);
     }
 
     [Fact]
@@ -40,19 +40,19 @@ public sealed class GroupTests
     {
         var node = CreateFormedChannel(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
-        Assert.Equal(GroupStatus.AlreadyJoined, node.Join(1, "a").Status);
-        Assert.Equal(GroupStatus.Accepted, node.Join(2, "a").Status);
+        Assert.Equal(GroupRequestStatus.AlreadyJoined, node.Join(1, "a").Status);
+        Assert.Equal(GroupRequestStatus.Accepted, node.Join(2, "a").Status);
         Drain(node);
-        Assert.Equal(GroupStatus.AlreadyJoined, node.Join(1, "a").Status);
+        Assert.Equal(GroupRequestStatus.AlreadyJoined, node.Join(1, "a").Status);
 
-        Assert.Equal(GroupStatus.Accepted, node.Leave(slot));
+        Assert.Equal(GroupRequestStatus.Accepted, node.Leave(slot));
 
-        Assert.Equal(GroupStatus.AlreadyJoined, node.Join(1, "a").Status);
-        Assert.Equal(GroupStatus.NotJoined, node.Leave(slot));
-        Assert.Equal(GroupStatus.NotJoined, node.Send(slot, "x"u8).Status);
+        Assert.Equal(GroupRequestStatus.AlreadyJoined, node.Join(1, "a").Status);
+        Assert.Equal(GroupRequestStatus.NotJoined, node.Leave(slot));
+        Assert.Equal(GroupRequestStatus.NotJoined, node.Send(slot, "x"u8).Status);
         Drain(node);
-        Assert.Equal(GroupStatus.Accepted, node.Join(1, "a").Status);
-        Assert.Equal(GroupStatus.NotJoined, node.Leave(999));
+        Assert.Equal(GroupRequestStatus.Accepted, node.Join(1, "a").Status);
+        Assert.Equal(GroupRequestStatus.NotJoined, node.Leave(999));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class GroupTests
         Drain(node);
 
         Assert.Equal(["view (1)", "a: Join +(1.1) -() = (1.1)", "a: Leave +() -(1.1) = ()"], node.Log);
-        Assert.Empty(node.Core.Groups);
+        Assert.Empty(node.Core.GroupNames);
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class GroupTests
 
         Assert.Equal(["a: Leave +() -(1.1) = ()", "b: ProcessDown +() -(1.1) = (2.5)", "c: ProcessDown +() -(1.1) = ()"], channel.Nodes[1].Log[^3..]);
         channel.Nodes[0].EndSession(1);
-        Assert.Equal(0, channel.Nodes[0].Queued);
+        Assert.Equal(0, channel.Nodes[0].QueuedMessageCount);
     }
 
     [Fact]
@@ -127,26 +127,26 @@ public sealed class GroupTests
         var node = CreateFormedChannel(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
 
-        Assert.Equal(GroupStatus.TooLarge, node.Send(slot, new byte[(1 << 20) + 1]).Status);
-        Assert.Equal(GroupStatus.NotJoined, node.Send(0, "x"u8).Status);
-        Assert.Equal(GroupStatus.BadName, node.Join(1, "a\nb").Status);
-        while (node.Send(slot, "x"u8).Status == GroupStatus.Accepted)
+        Assert.Equal(GroupRequestStatus.TooLarge, node.Send(slot, new byte[(1 << 20) + 1]).Status);
+        Assert.Equal(GroupRequestStatus.NotJoined, node.Send(0, "x"u8).Status);
+        Assert.Equal(GroupRequestStatus.BadName, node.Join(1, "a\nb").Status);
+        while (node.Send(slot, "x"u8).Status == GroupRequestStatus.Accepted)
         {
         }
 
-        Assert.Equal(GroupStatus.QueueFull, node.Send(slot, "x"u8).Status);
-        Assert.Equal(GroupStatus.Accepted, node.Join(2, "a").Status);
+        Assert.Equal(GroupRequestStatus.QueueFull, node.Send(slot, "x"u8).Status);
+        Assert.Equal(GroupRequestStatus.Accepted, node.Join(2, "a").Status);
     }
 
     [Fact]
     public void Join_is_rejected_at_the_local_membership_limit()
     {
         var effects = CreateFormedChannel(1).Nodes[0];
-        var core = new CpgNode(new CpgOptions { Self = effects.Name.Node, LocalMembershipsMax = 2 });
+        var core = new CpgNode(new CpgOptions { Self = effects.MemberIdentity.Node, LocalMembershipsMax = 2 });
         core.Join(1, 0, "a", effects);
         core.Join(1, 0, "b", effects);
 
-        Assert.Equal(GroupStatus.LimitReached, core.Join(1, 0, "c", effects).Status);
+        Assert.Equal(GroupRequestStatus.LimitReached, core.Join(1, 0, "c", effects).Status);
     }
 
     [Fact]
@@ -155,13 +155,13 @@ public sealed class GroupTests
         var node = CreateFormedChannel(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
         node.Join(2, "a");
-        node.SubmitRaw(3, (byte)GroupReason.Leave, (byte)slot); // inject a leave that bypasses the node's local state
+        node.SubmitRaw(3, (byte)GroupChangeReason.Leave, (byte)slot); // inject a leave that bypasses the node's local state
         var sent = node.Send(slot, "late"u8);
         Drain(node);
 
-        Assert.Equal(GroupStatus.Accepted, sent.Status);
+        Assert.Equal(GroupRequestStatus.Accepted, sent.Status);
         Assert.Equal($"dropped {sent.Counter}", node.Log[^1]);
-        Assert.Equal(GroupStatus.NotJoined, node.Send(slot, "x"u8).Status);
+        Assert.Equal(GroupRequestStatus.NotJoined, node.Send(slot, "x"u8).Status);
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class GroupTests
         foreach (var name in new[] { "\U0001F980", "z", "ß", "\uffe5", "a" }) node.Join(1, name);
         Drain(node);
 
-        Assert.Equal(["a", "z", "ß", "\uffe5", "\U0001F980"], node.Core.Groups);
+        Assert.Equal(["a", "z", "ß", "\uffe5", "\U0001F980"], node.Core.GroupNames);
         Assert.Empty(node.Core.MembersOf("none"));
     }
 
@@ -197,20 +197,20 @@ public sealed class GroupTests
 
         foreach (var counters in channel.Nodes.Select(one => one.Core.Counters))
         {
-            Assert.Equal(2, counters.Dropped(GroupError.UnknownKind));
-            Assert.Equal(3, counters.Dropped(GroupError.Malformed));
-            Assert.Equal(2, counters.Dropped(GroupError.UnknownSlot));
-            Assert.Equal(1, counters.Dropped(GroupError.AlreadyMember));
-            Assert.Equal(1, counters.Dropped(GroupError.SlotTaken));
-            Assert.Equal(1, counters.Dropped(GroupError.BadName));
-            Assert.Equal(1, counters.Dropped(GroupError.StaleJoinList));
+            Assert.Equal(2, counters.GetDroppedCount(GroupError.UnknownKind));
+            Assert.Equal(3, counters.GetDroppedCount(GroupError.Malformed));
+            Assert.Equal(2, counters.GetDroppedCount(GroupError.UnknownSlot));
+            Assert.Equal(1, counters.GetDroppedCount(GroupError.AlreadyMember));
+            Assert.Equal(1, counters.GetDroppedCount(GroupError.SlotTaken));
+            Assert.Equal(1, counters.GetDroppedCount(GroupError.BadName));
+            Assert.Equal(1, counters.GetDroppedCount(GroupError.StaleJoinList));
         }
     }
 
     private static OrderedChannel CreateFormedChannel(int nodes)
     {
         var channel = new OrderedChannel(nodes);
-        channel.Form([.. Enumerable.Range(0, nodes)]);
+        channel.FormViews([.. Enumerable.Range(0, nodes)]);
         channel.Settle();
         return channel;
     }

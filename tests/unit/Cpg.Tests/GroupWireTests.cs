@@ -62,22 +62,22 @@ public sealed class GroupWireTests
             }
         }
 
-        table.Emit(GroupReason.Join, default, effects);
-        new JoinListWriter(new RingId(new NodeId(1), 5, 7), GroupWire.ControlBytesMax, effects).Write(table.Groups(), node);
+        table.ApplyAndEmitStagedChanges(GroupChangeReason.Join, default, effects);
+        new JoinListWriter(new RingId(new NodeId(1), 5, 7), GroupWire.ControlMessageBytesMax, effects).Write(table.GetSortedGroups(), node);
 
         var list = new JoinList();
         var read = new List<(string, JoinListEntry)>();
-        Assert.All(effects.Submitted, part => Assert.InRange(part.Length, 1, GroupWire.ControlBytesMax));
+        Assert.All(effects.Submitted, part => Assert.InRange(part.Length, 1, GroupWire.ControlMessageBytesMax));
         Assert.True(effects.Submitted.Count >= 3);
         foreach (var part in effects.Submitted)
         {
             var header = new GroupMessageReader(part.AsSpan(1));
-            Assert.Equal(part == effects.Submitted[^1], header.ReadByte() == GroupWire.LastPart);
+            Assert.Equal(part == effects.Submitted[^1], header.ReadByte() == GroupWire.LastPartFlag);
             Assert.Equal((uint)effects.Submitted.IndexOf(part), header.ReadVarint());
             Assert.Equal(new RingId(new NodeId(1), 5, 7), header.ReadRingId());
             Assert.True(list.TryAdd(header.Remaining));
             var reader = new JoinListReader(header.Remaining);
-            while (reader.TryNext(out var entry)) read.Add((System.Text.Encoding.UTF8.GetString(reader.Name), entry));
+            while (reader.TryReadNext(out var entry)) read.Add((System.Text.Encoding.UTF8.GetString(reader.CurrentGroupName), entry));
             Assert.False(reader.HasFailed);
         }
 

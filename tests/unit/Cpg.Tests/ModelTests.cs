@@ -9,22 +9,22 @@ namespace Membership.Cpg.Tests;
 /// <summary>Runs random multi-node histories with every behaviour that extended virtual synchrony allows, and checks the invariants I33 to I40.</summary>
 public sealed class ModelTests(ITestOutputHelper output)
 {
-    private const int Runs = 300;
-    private const int Steps = 1000;
+    private const int RunCount = 300;
+    private const int StepsPerRun = 1000;
 
-    private static readonly string[] Names = ["a", "b", "größe", "\U0001F980", "a b"];
+    private static readonly string[] GroupNames = ["a", "b", "größe", "\U0001F980", "a b"];
 
     [Fact]
     public void Random_histories_violate_no_invariant()
     {
-        var first = FreshSeed.Next();
-        output.WriteLine($"seeds {first} to {first + Runs - 1}");
-        var total = new Tally();
-        for (var seed = first; seed < first + Runs; seed++) total = total.Plus(Run(seed));
+        var first = TestSeedSource.Next();
+        output.WriteLine($"seeds {first} to {first + RunCount - 1}");
+        var total = new RunStatistics();
+        for (var seed = first; seed < first + RunCount; seed++) total = total.Plus(Run(seed));
         output.WriteLine(total.ToString());
 
-        Assert.True(total.Deliveries > 50 * Runs && total.Changes > 100 * Runs, $"the runs produced too few deliveries or group changes: {total}");
-        Assert.True(total.Synchronisations > Runs && total.AbortedSynchronisations > Runs, $"the runs produced too few started or aborted join list exchanges: {total}");
+        Assert.True(total.Deliveries > 50 * RunCount && total.Changes > 100 * RunCount, $"the runs produced too few deliveries or group changes: {total}");
+        Assert.True(total.Synchronisations > RunCount && total.AbortedSynchronisations > RunCount, $"the runs produced too few started or aborted join list exchanges: {total}");
     }
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed class ModelTests(ITestOutputHelper output)
     [InlineData(3)]
     public void Histories_from_fixed_seeds_violate_no_invariant(int seed) => Run(seed);
 
-    private static Tally Run(int seed)
+    private static RunStatistics Run(int seed)
     {
         var random = new Random(seed);
         var count = random.Next(2, 6);
@@ -41,8 +41,8 @@ public sealed class ModelTests(ITestOutputHelper output)
         var all = Enumerable.Range(0, count).ToArray();
         var deliveryBurstProbability = random.NextDouble();
         var viewChangeProbability = random.NextDouble() * random.NextDouble() * 0.05;
-        channel.Form(all);
-        for (var step = 0; step < Steps; step++)
+        channel.FormViews(all);
+        for (var step = 0; step < StepsPerRun; step++)
         {
             if (random.NextDouble() < viewChangeProbability) ChangeViews(channel, random);
             else RunRandomAction(channel.Nodes[random.Next(count)], random, deliveryBurstProbability);
@@ -50,30 +50,30 @@ public sealed class ModelTests(ITestOutputHelper output)
 
         foreach (var position in all)
         {
-            if (channel.Nodes[position].Ring is null) channel.Form([position]);
+            if (channel.Nodes[position].Ring is null) channel.FormViews([position]);
         }
 
-        channel.Form(all);
+        channel.FormViews(all);
         channel.Settle();
-        channel.History.Finish(new Invariants.HistoryEnding { IsQuiesced = true });
+        channel.History.RunFinalChecks(new Invariants.HistoryEnding { IsQuiesced = true });
         Assert.True(channel.History.Violations.Count == 0, $"seed {seed}: {string.Join('\n', channel.History.Violations)}");
         var counters = channel.Nodes.Select(node => node.Core.Counters).ToList();
         foreach (var error in Enum.GetValues<GroupError>().Except([GroupError.StaleJoinList, GroupError.NotSynchronised]))
-            Assert.True(counters.TrueForAll(one => one.Dropped(error) == 0), $"seed {seed}: {error}");
-        Assert.True(counters.TrueForAll(one => one.UnconfirmedMemberships == 0), $"seed {seed}: unconfirmed memberships were found");
-        return new Tally(
-            channel.History.GroupDeliveries, channel.History.GroupChanges, counters.Sum(one => one.Synchronisations), counters.Sum(one => one.SynchronisationsAborted),
-            counters.Sum(one => one.Dropped(GroupError.NotSynchronised)), counters.Sum(one => one.Dropped(GroupError.StaleJoinList)));
+            Assert.True(counters.TrueForAll(one => one.GetDroppedCount(error) == 0), $"seed {seed}: {error}");
+        Assert.True(counters.TrueForAll(one => one.UnconfirmedMembershipCount == 0), $"seed {seed}: unconfirmed memberships were found");
+        return new RunStatistics(
+            channel.History.GroupDeliveryCount, channel.History.GroupChangeCount, counters.Sum(one => one.JoinListExchangeCount), counters.Sum(one => one.AbortedJoinListExchangeCount),
+            counters.Sum(one => one.GetDroppedCount(GroupError.NotSynchronised)), counters.Sum(one => one.GetDroppedCount(GroupError.StaleJoinList)));
     }
 
     private static void RunRandomAction(ChannelNode node, Random random, double deliveryBurstProbability)
     {
-        var slot = node.Slot(random.Next(6));
+        var slot = node.GetRecentSlot(random.Next(6));
         switch (random.Next(20))
         {
-            case 0: node.Join(node.Session(random.Next(3)), Names[random.Next(Names.Length)]); break;
+            case 0: node.Join(node.GetSession(random.Next(3)), GroupNames[random.Next(GroupNames.Length)]); break;
             case 1: node.Leave(slot); break;
-            case 2 when random.Next(6) == 0: node.EndSession(node.Session(random.Next(3))); break;
+            case 2 when random.Next(6) == 0: node.EndSession(node.GetSession(random.Next(3))); break;
             case < 8: node.Send(slot, Encoding.UTF8.GetBytes($"{random.Next()}"), random.Next(2) == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed); break;
             case < 13: node.OrderNext(); break;
             default:
@@ -94,17 +94,17 @@ public sealed class ModelTests(ITestOutputHelper output)
         if (random.Next(4) == 0)
         {
             // Only some members install their view before the next view forms.
-            foreach (var component in components) channel.FormPartly(component, [.. component.Where(_ => random.Next(2) == 0)]);
+            foreach (var component in components) channel.FormViewOnSomeMembers(component, [.. component.Where(_ => random.Next(2) == 0)]);
             var nextPartitionCount = random.Next(1, 4);
             components = [.. Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(nextPartitionCount)).Select(partition => partition.ToArray())];
         }
 
-        foreach (var component in components) channel.Form(component);
+        foreach (var component in components) channel.FormViews(component);
     }
 
-    private readonly record struct Tally(long Deliveries, long Changes, long Synchronisations, long AbortedSynchronisations, long NotSynchronised, long Stale)
+    private readonly record struct RunStatistics(long Deliveries, long Changes, long Synchronisations, long AbortedSynchronisations, long NotSynchronised, long Stale)
     {
-        public Tally Plus(Tally other) => new(
+        public RunStatistics Plus(RunStatistics other) => new(
             Deliveries + other.Deliveries, Changes + other.Changes, Synchronisations + other.Synchronisations, AbortedSynchronisations + other.AbortedSynchronisations,
             NotSynchronised + other.NotSynchronised, Stale + other.Stale);
     }

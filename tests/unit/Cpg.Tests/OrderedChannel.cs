@@ -5,7 +5,7 @@ using Membership.Totem;
 namespace Membership.Cpg.Tests;
 
 /// <summary>A minimal model of a ring under extended virtual synchrony: one message log, of which each member has delivered a prefix.</summary>
-internal sealed class Ring(RingId id, IReadOnlyList<ViewMember> members)
+internal sealed class SimulatedRing(RingId id, IReadOnlyList<ViewMember> members)
 {
     public RingId Id { get; } = id;
 
@@ -38,21 +38,21 @@ internal sealed class OrderedChannel
     /// <summary>Replaces a node with a new incarnation that has no view yet.</summary>
     public void Restart(int position)
     {
-        History.Crashed(Nodes[position].Incarnation, 0);
-        Nodes[position] = CreateNode(Nodes[position].Name.Node.Value);
+        History.RecordCrash(Nodes[position].Incarnation, 0);
+        Nodes[position] = CreateNode(Nodes[position].MemberIdentity.Node.Value);
     }
 
     /// <summary>Forms one view for each set of nodes. A node that is in no set keeps its old view and is not notified.</summary>
-    public void Form(params ReadOnlySpan<int[]> components)
+    public void FormViews(params ReadOnlySpan<int[]> components)
     {
-        foreach (var component in components) FormPartly(component, component);
+        foreach (var component in components) FormViewOnSomeMembers(component, component);
     }
 
-    /// <summary>Forms one view like <see cref="Form"/>, but installs it on only some of its members.</summary>
-    public void FormPartly(int[] component, int[] installing)
+    /// <summary>Forms one view like <see cref="FormViews"/>, but installs it on only some of its members.</summary>
+    public void FormViewOnSomeMembers(int[] component, int[] installing)
     {
         var nodes = component.Order().Select(position => Nodes[position]).ToList();
-        var ring = new Ring(new RingId(nodes[0].Name.Node, ++_ringSequence, nodes[0].Name.Incarnation), [.. nodes.Select(node => node.Name)]);
+        var ring = new SimulatedRing(new RingId(nodes[0].MemberIdentity.Node, ++_ringSequence, nodes[0].MemberIdentity.Incarnation), [.. nodes.Select(node => node.MemberIdentity)]);
         foreach (var fromSameRing in nodes.GroupBy(node => node.Ring).ToList())
         {
             var old = fromSameRing.Key;
@@ -66,12 +66,12 @@ internal sealed class OrderedChannel
 
             // The regular view ends at the same log position for all members of the transitional view, at or after the last message that any of them
             // delivered. Later messages may be lost, unless a member of the transitional view sent them.
-            var regularEnd = _random.Next(fromSameRing.Max(node => node.Delivered), old.Log.Count + 1);
+            var regularEnd = _random.Next(fromSameRing.Max(node => node.DeliveredCount), old.Log.Count + 1);
             var firstLost = _random.Next(regularEnd, old.Log.Count + 1);
-            ViewMember[] transitionalMembers = [.. fromSameRing.Select(node => node.Name)];
+            ViewMember[] transitionalMembers = [.. fromSameRing.Select(node => node.MemberIdentity)];
             foreach (var node in moving)
             {
-                while (node.Delivered < regularEnd) node.DeliverNext();
+                while (node.DeliveredCount < regularEnd) node.DeliverNext();
                 node.InstallTransitional(ring, transitionalMembers);
                 for (var at = regularEnd; at < old.Log.Count; at++)
                 {
@@ -125,22 +125,22 @@ internal sealed class ChannelNode : ICpgEffects
 
     public ChannelNode(ViewMember name, HistoryChecker history, int incarnation, int messageBytes)
     {
-        (Name, _history, Incarnation, _messageBytes) = (name, history, incarnation, messageBytes);
+        (MemberIdentity, _history, Incarnation, _messageBytes) = (name, history, incarnation, messageBytes);
         Core = new CpgNode(new CpgOptions { Self = name.Node, MessageBytesMax = messageBytes });
     }
 
-    public ViewMember Name { get; }
+    public ViewMember MemberIdentity { get; }
 
     public int Incarnation { get; }
 
     public CpgNode Core { get; }
 
-    public Ring? Ring { get; private set; }
+    public SimulatedRing? Ring { get; private set; }
 
     /// <summary>The number of entries of the ring's log that this node has processed.</summary>
-    public int Delivered { get; private set; }
+    public int DeliveredCount { get; private set; }
 
-    public int Queued => _queue.Count;
+    public int QueuedMessageCount => _queue.Count;
 
     /// <summary>The views, group changes and messages that this node observed, in order.</summary>
     public List<string> Log { get; } = [];
@@ -148,30 +148,30 @@ internal sealed class ChannelNode : ICpgEffects
     public List<GroupChange> Changes { get; } = [];
 
     /// <summary>Returns the slot assigned the given number of joins ago, or an unused slot if there were not that many joins.</summary>
-    public uint Slot(int back) => _lastSlot > back ? _lastSlot - (uint)back : uint.MaxValue;
+    public uint GetRecentSlot(int back) => _lastSlot > back ? _lastSlot - (uint)back : uint.MaxValue;
 
     /// <summary>Returns one of the node's three current sessions. A session that ends is replaced by a new one.</summary>
-    public uint Session(int which) => _sessions[which];
+    public uint GetSession(int which) => _sessions[which];
 
     public JoinResult Join(uint session, string group)
     {
-        _history.GroupJoining(Incarnation, session, 100 + session, group);
+        _history.RecordGroupJoinRequest(Incarnation, session, 100 + session, group);
         var result = Core.Join(session, 100 + session, group, this);
-        _history.GroupJoined(Incarnation, session, 100 + session, group, result.Status == GroupStatus.Accepted ? result.Slot : null);
-        if (result.Status == GroupStatus.Accepted) _lastSlot = result.Slot;
+        _history.RecordGroupJoinResult(Incarnation, session, 100 + session, group, result.Status == GroupRequestStatus.Accepted ? result.Slot : null);
+        if (result.Status == GroupRequestStatus.Accepted) _lastSlot = result.Slot;
         return result;
     }
 
-    public GroupStatus Leave(uint slot)
+    public GroupRequestStatus Leave(uint slot)
     {
         var status = Core.Leave(slot, this);
-        if (status == GroupStatus.Accepted) _history.GroupLeft(Incarnation, slot);
+        if (status == GroupRequestStatus.Accepted) _history.RecordGroupLeaveRequest(Incarnation, slot);
         return status;
     }
 
     public void EndSession(uint session)
     {
-        _history.SessionEnded(Incarnation, session);
+        _history.RecordSessionEnd(Incarnation, session);
         Core.EndSession(session, this);
         if (Array.IndexOf(_sessions, session) is >= 0 and var which) _sessions[which] = ++_lastSession;
     }
@@ -179,7 +179,7 @@ internal sealed class ChannelNode : ICpgEffects
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed)
     {
         var result = Core.Send(slot, payload, level, this);
-        if (result.Status == GroupStatus.Accepted) _history.GroupSent(Incarnation, result.Counter, slot, Hash(payload), payload.Length, level);
+        if (result.Status == GroupRequestStatus.Accepted) _history.RecordGroupSend(Incarnation, result.Counter, slot, Hash(payload), payload.Length, level);
         return result;
     }
 
@@ -190,33 +190,33 @@ internal sealed class ChannelNode : ICpgEffects
     public bool OrderNext()
     {
         if (Ring is not { } ring || !_queue.TryDequeue(out var next)) return false;
-        ring.Log.Add((new Delivery(ring.Id, new Seq((ulong)ring.Log.Count + 1), 0, Name.Node, Name.Incarnation, next.Counter, next.Level, 2), next.Payload));
+        ring.Log.Add((new Delivery(ring.Id, new Seq((ulong)ring.Log.Count + 1), 0, MemberIdentity.Node, MemberIdentity.Incarnation, next.Counter, next.Level, 2), next.Payload));
         return true;
     }
 
     public bool DeliverNext()
     {
-        if (Ring is not { } ring || Delivered == ring.Log.Count) return false;
-        Deliver(Delivered);
+        if (Ring is not { } ring || DeliveredCount == ring.Log.Count) return false;
+        Deliver(DeliveredCount);
         return true;
     }
 
     public void Deliver(int at)
     {
-        Delivered = at + 1;
+        DeliveredCount = at + 1;
         var (delivery, payload) = Ring!.Log[at]; // not null: only called for a node that has a ring
         Core.OnMessage(delivery, payload, this);
     }
 
-    public void InstallTransitional(Ring next, IReadOnlyList<ViewMember> transitionalMembers)
+    public void InstallTransitional(SimulatedRing next, IReadOnlyList<ViewMember> transitionalMembers)
     {
         var old = Ring!; // not null: only called for a node that has an old ring
         Install(new View(new ViewId(next.Id, old.Id), transitionalMembers, _view, [], [.. old.Members.Except(transitionalMembers)]));
     }
 
-    public void Install(Ring ring, IReadOnlyList<ViewMember> transitionalMembers)
+    public void Install(SimulatedRing ring, IReadOnlyList<ViewMember> transitionalMembers)
     {
-        (Ring, Delivered) = (ring, 0);
+        (Ring, DeliveredCount) = (ring, 0);
         Install(new View(ViewId.Regular(ring.Id), ring.Members, _view, [.. ring.Members.Except(transitionalMembers)], []));
     }
 
@@ -235,29 +235,29 @@ internal sealed class ChannelNode : ICpgEffects
 
     public void Changed(GroupChange change)
     {
-        _history.GroupChanged(Incarnation, 0, change);
+        _history.RecordGroupChange(Incarnation, 0, change);
         Changes.Add(change);
         Log.Add($"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
     }
 
     public void Message(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
-        _history.GroupMessage(Incarnation, 0, message, Hash(payload), payload.Length);
+        _history.RecordGroupDelivery(Incarnation, 0, message, Hash(payload), payload.Length);
         Log.Add($"{message.Group}: {FormatMembers([message.Sender])} says {System.Text.Encoding.UTF8.GetString(payload)}");
     }
 
     public void Dropped(ulong counter)
     {
-        _history.GroupDropped(Incarnation, counter);
+        _history.RecordGroupMessageDropped(Incarnation, counter);
         Log.Add($"dropped {counter}");
     }
 
     private void Install(View view)
     {
         _view = view.Id;
-        if (view.Transitional) _history.RecordJoinListStatus(Incarnation, !Core.IsSynchronising);
-        _history.Installed(Incarnation, 0, view.Id, view.Members);
-        Log.Add($"{(view.Transitional ? "transitional" : "view")} ({string.Join(' ', view.Members.Select(member => member.Node.Value))})");
+        if (view.IsTransitional) _history.RecordJoinListStatus(Incarnation, !Core.IsExchangingJoinLists);
+        _history.RecordViewInstall(Incarnation, 0, view.Id, view.Members);
+        Log.Add($"{(view.IsTransitional ? "transitional" : "view")} ({string.Join(' ', view.Members.Select(member => member.Node.Value))})");
         Core.OnView(view, this);
     }
 

@@ -10,7 +10,7 @@ public sealed class ClusterTests
     [InlineData(1, 1024)]
     public void Fencing_tokens_reserve_a_range_for_local_acquisitions_and_increase_across_era_rollover(uint protocolVersion, uint acquisitionsAllowed)
     {
-        var cluster = new LockCluster { ProtocolVersion = protocolVersion, StepsMax = 10 };
+        var cluster = new LockCluster { ProtocolVersion = protocolVersion, MaxStepsPerEra = 10 };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         var session = n1.OpenSession();
         cluster.FormFirstView(n1, n2);
@@ -23,16 +23,16 @@ public sealed class ClusterTests
         }
 
         var granted = n1.Events.Where(static lockEvent => lockEvent.Kind == LockEventKind.Granted).ToList();
-        Assert.Equal(Enumerable.Repeat(acquisitionsAllowed, 20), granted.Select(static lockEvent => lockEvent.AcquisitionsAllowed));
+        Assert.Equal(Enumerable.Repeat(acquisitionsAllowed, 20), granted.Select(static lockEvent => lockEvent.LocalAcquisitionsAllowed));
         Assert.All(granted.Zip(granted.Skip(1)), pair => Assert.True(pair.Second.Token >= pair.First.Token + acquisitionsAllowed));
-        Assert.Equal(protocolVersion > 0 ? [4, 5, 6, 7] : [4], n1.Eras);
+        Assert.Equal(protocolVersion > 0 ? [4, 5, 6, 7] : [4], n1.StartedEras);
     }
 
     /// <summary>The absent peer may hold locks for as long as the partition lasts, but a lock that was released on this node is known to be free.</summary>
     [Fact]
     public void Isolated_quorate_node_keeps_granting_a_released_lock_across_era_rollover()
     {
-        var cluster = new LockCluster { ProtocolVersion = 3, StepsMax = 10, QuorateAlone = [new NodeId(1), new NodeId(2)] };
+        var cluster = new LockCluster { ProtocolVersion = 3, MaxStepsPerEra = 10, NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         var session = n1.OpenSession();
         cluster.FormFirstView(n1, n2);
@@ -82,13 +82,13 @@ public sealed class ClusterTests
         if (!releasesAfterRejoin) n1.RunInput(() => n1.Locks.Release(first, 1, n1));
         cluster.SetTime(11.5);
         cluster.InstallView(12, true, n1, n2, n3);
-        while (cluster.HasReports) cluster.DeliverNext();
+        while (cluster.HasStateReportsInFlight) cluster.DeliverNext();
         if (releasesAfterRejoin) n1.RunInput(() => n1.Locks.Release(first, 1, n1));
-        while (cluster.HasOperations) cluster.DeliverNext();
+        while (cluster.HasOperationsInFlight) cluster.DeliverNext();
         cluster.ConfirmRing(n1, n2, n3);
-        Assert.True(n1.Tables.IsReceivingSnapshot);
+        Assert.True(n1.ReplicationCore.IsReceivingSnapshot);
         Assert.Equal(releasesAfterRejoin, n3.Events.Exists(lockEvent => lockEvent is { Request: 1, Kind: LockEventKind.Granted } && lockEvent.Session.Number == waiting));
-        var holdsUntil = n3.Tables.LeaseExpiresAt;
+        var holdsUntil = n3.ReplicationCore.LeaseExpiresAt;
         cluster.DropMessages();
 
         cluster.SetTime(14.6);
@@ -129,7 +129,7 @@ public sealed class ClusterTests
         cluster.SetTime(12);
         cluster.ConfirmRing(n2, n3, n4);
         cluster.Tick(n2, n3, n4);
-        if (downgradeMode is { } weakerMode) n3.RunInput(() => n3.Locks.Convert(first, new LockOperation.Convert(first, 1, weakerMode, Waits: true), n3));
+        if (downgradeMode is { } weakerMode) n3.RunInput(() => n3.Locks.ConvertLockMode(first, new LockOperation.Convert(first, 1, weakerMode, Waits: true), n3));
         else n3.RunInput(() => n3.Locks.Release(first, 1, n3));
         n2.Acquire(second, mode: outsideMode);
         cluster.DeliverAll();
@@ -144,13 +144,13 @@ public sealed class ClusterTests
         cluster.InstallView(16, true, n1, n3, n4, n5);
         if (isViewInterrupted)
         {
-            while (!n3.Tables.IsPrimary) cluster.DeliverNext();
+            while (!n3.ReplicationCore.IsPrimary) cluster.DeliverNext();
             cluster.DropMessages();   // node 3 has adopted the stale table, and its corrections are not ordered yet
             cluster.InstallView(20, true, n1, n3, n4, n5);
         }
 
         cluster.DeliverAll();
-        Assert.True(cluster.Now < n2.Tables.LeaseExpiresAt);
+        Assert.True(cluster.Now < n2.ReplicationCore.LeaseExpiresAt);
         Assert.DoesNotContain(n1.Events.Concat(n3.Events), static lockEvent => lockEvent.Kind == LockEventKind.Granted);
 
         cluster.SetTime(18);
@@ -207,9 +207,9 @@ public sealed class ClusterTests
             return n1.Events.Exists(static lockEvent => lockEvent.Kind == LockEventKind.Granted);
         }
 
-        cluster.UnawareMembers = [n3.Id];
+        cluster.MembersUnawareOfUpgrades = [n3.Id];
         Assert.False(IsGrantedIn(8, 100));
-        cluster.UnawareMembers = [];
+        cluster.MembersUnawareOfUpgrades = [];
         Assert.False(IsGrantedIn(12, 105));
         Assert.True(IsGrantedIn(16, 106));
     }
@@ -237,7 +237,7 @@ public sealed class ClusterTests
         cluster.InstallView(12, true, n1, n2, n3);
         if (isViewInterrupted)
         {
-            while (cluster.HasReports) cluster.DeliverNext();
+            while (cluster.HasStateReportsInFlight) cluster.DeliverNext();
             cluster.DropMessages();   // drops the snapshot that is in flight to the two restarted nodes
             cluster.InstallView(16, true, n1, n3);
             cluster.DeliverAll();
@@ -266,13 +266,13 @@ public sealed class ClusterTests
         cluster.DeliverAll();
         cluster.InstallView(8, true, n2, n3);
         cluster.DeliverAll();
-        Assert.Empty(n2.Freed);
+        Assert.Empty(n2.FreedLockEvents);
 
         cluster.SetTime(60);
         cluster.Tick(n2, n3);
         foreach (var node in new[] { n2, n3 })
         {
-            var freed = Assert.Single(node.Freed);
+            var freed = Assert.Single(node.FreedLockEvents);
             Assert.Equal((n1.Id, 4, "invoices mail orders"), (freed.Node, freed.Count, string.Join(' ', freed.Names)));
         }
     }
@@ -299,7 +299,7 @@ public sealed class ClusterTests
         cluster.DeliverAll();
 
         Assert.Empty(n2.Locks.Entries);
-        Assert.NotNull(n1.Locks.Extend(session, cluster.Now, n1.Tables.LeaseExpiresAt, LockCluster.Lease));
+        Assert.NotNull(n1.Locks.RenewSessionLease(session, cluster.Now, n1.ReplicationCore.LeaseExpiresAt, LockCluster.LeaseDuration));
         Assert.Equal(LockSubmitResult.Accepted, n1.Acquire(session, "item 1", count + 1));
     }
 
@@ -318,7 +318,7 @@ public sealed class ClusterTests
         }
 
         Assert.Equal(11_000, n1.Locks.Entries.Count());
-        n2.RunInput(() => n2.Locks.Close(session, isLost: false, n2));
+        n2.RunInput(() => n2.Locks.CloseSession(session, isLost: false, n2));
         cluster.DeliverNext();
         Assert.Equal(11_000, n1.Locks.Entries.Count());
         cluster.DeliverAll();

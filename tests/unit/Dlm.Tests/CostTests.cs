@@ -32,7 +32,7 @@ public sealed class CostTests
             Assert.InRange(steps, 0, 4 * LockOperation.BatchLocksMax * (isWaitedFor ? clients : 1));
         }
 
-        Assert.Equal((clients - 1) * LockOperation.BatchLocksMax, _table.Queues.Where(static queue => queue.Name.StartsWith("account", StringComparison.Ordinal)).Sum(static queue => queue.Waiting.All.Count()));
+        Assert.Equal((clients - 1) * LockOperation.BatchLocksMax, _table.Queues.Where(static queue => queue.Name.StartsWith("account", StringComparison.Ordinal)).Sum(static queue => queue.Waiters.All.Count()));
     }
 
     [Fact]
@@ -43,11 +43,11 @@ public sealed class CostTests
         Apply(new LockOperation.AcquireBatch(other, [.. Enumerable.Range(1, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(other, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: number == 1 ? 0 : 1UL))]));
         Apply(new LockOperation.Acquire(other, 5000, "kept", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 1));
         Apply(new LockOperation.AcquireBatch(cachingClient, [.. Enumerable.Range(2, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(cachingClient, (ulong)number, $"account {number - 1}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 1))]));
-        _table.Events.Clear();
+        _table.PendingEvents.Clear();
 
         var steps = Apply(new LockOperation.Use(cachingClient, 1));
 
-        Assert.Equal(LockOperation.BatchLocksMax, _table.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock));
+        Assert.Equal(LockOperation.BatchLocksMax, _table.PendingEvents.Count(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock));
         Assert.InRange(steps, 0, 10 * LockOperation.BatchLocksMax);
     }
 
@@ -59,11 +59,11 @@ public sealed class CostTests
         Apply(new LockOperation.Acquire(1, 1, "own", LockMode.Exclusive, Waits: true));
         for (var client = 2u; client < 2 + clients; client++) Apply(CreateBatch(client, 2, 0));
         Apply(new LockOperation.Acquire(2, 5000, "own", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 2));
-        _table.Events.Clear();
+        _table.PendingEvents.Clear();
 
         var steps = Apply(CreateBatch(1, 2, 1));
 
-        Assert.Equal(LockOperation.BatchLocksMax, _table.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock));
+        Assert.Equal(LockOperation.BatchLocksMax, _table.PendingEvents.Count(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock));
         Assert.InRange(steps, 0, 20 * clients * LockOperation.BatchLocksMax);
     }
 
@@ -77,18 +77,18 @@ public sealed class CostTests
             for (var first = 1; first < count; first += LockOperation.BatchLocksMax) Apply(CreateBatch(client, first, first == 1 ? 0 : 1UL, $"item {first}"));
         }
 
-        _table.Events.Clear();
+        _table.PendingEvents.Clear();
         Assert.InRange(Apply(new LockOperation.Close(1)), 0, 10);
         Assert.True(_table.IsSweeping);
-        Assert.Empty(_table.Events);   // locks that are not swept yet still count as held
+        Assert.Empty(_table.PendingEvents);   // locks that are not swept yet still count as held
         for (var operations = 0; _table.IsSweeping; operations++)
         {
             Assert.InRange(operations, 0, 2 * count / _table.NamesPerSweep);
             Assert.InRange(Apply(new LockOperation.Sweep()), 0, 20 * _table.NamesPerSweep);
         }
 
-        Assert.Equal(count, _table.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
-        Assert.Equal(count, _table.Count);
+        Assert.Equal(count, _table.PendingEvents.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
+        Assert.Equal(count, _table.EntryCount);
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class CostTests
         const uint count = 25_000;
         _table.ProtocolVersion = 1;
         for (var client = 0u; client <= count; client++) Apply(new LockOperation.Acquire(client, 1, "settings", client == 0 ? LockMode.Exclusive : LockMode.ProtectedRead, Waits: true));
-        _table.Events.Clear();
+        _table.PendingEvents.Clear();
         Assert.InRange(Apply(new LockOperation.Release(0, 1)), 0, 3 * _table.LocksPerStepMax);
         for (var operations = 0; _table.IsSweeping; operations++)
         {
@@ -105,7 +105,7 @@ public sealed class CostTests
             Assert.InRange(Apply(new LockOperation.Sweep()), 0, 10 * _table.LocksPerStepMax);
         }
 
-        Assert.Equal((int)count, _table.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
+        Assert.Equal((int)count, _table.PendingEvents.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
     }
 
     private static LockOperation.AcquireBatch CreateBatch(uint client, int first, ulong workUnit, string name = "account") =>
@@ -113,8 +113,8 @@ public sealed class CostTests
 
     private long Apply(LockOperation operation)
     {
-        var before = _table.Steps;
+        var before = _table.EntryVisitCount;
         _table.Apply(new LogPosition(1, ++_step), Node, operation);
-        return _table.Steps - before;
+        return _table.EntryVisitCount - before;
     }
 }

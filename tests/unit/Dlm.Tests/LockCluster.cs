@@ -9,9 +9,9 @@ namespace Membership.Dlm.Tests;
 internal sealed class LockCluster
 {
     private static readonly TimeSpan LinkDown = TimeSpan.FromSeconds(3);
-    private readonly List<(Member From, byte[] Payload)> _bus = [];
+    private readonly List<(Member From, byte[] Payload)> _messagesInFlight = [];
 
-    public static TimeSpan Lease => ReplicationOptions.LeaseDurationFor(LinkDown);
+    public static TimeSpan LeaseDuration => ReplicationOptions.LeaseDurationFor(LinkDown);
 
     public Instant Now { get; private set; }
 
@@ -19,19 +19,19 @@ internal sealed class LockCluster
     public uint ProtocolVersion { get; set; } = 1;
 
     /// <summary>The nodes that are quorate on their own when they lose contact with all others.</summary>
-    public IReadOnlyCollection<NodeId> QuorateAlone { get; init; } = [];
+    public IReadOnlyCollection<NodeId> NodesQuorateAlone { get; init; } = [];
 
-    /// <summary>Members that are added to each new view and cannot learn of a protocol upgrade. See <see cref="QuorumState.HasUnawareMember"/>.</summary>
-    public NodeId[] UnawareMembers { get; set; } = [];
+    /// <summary>Members that are added to each new view and cannot learn of a protocol upgrade. See <see cref="QuorumState.HasPreVersioningMember"/>.</summary>
+    public NodeId[] MembersUnawareOfUpgrades { get; set; } = [];
 
     /// <summary>The maximum number of steps in one era, from protocol version 1 on.</summary>
-    public ulong StepsMax { get; init; } = 1000;
+    public ulong MaxStepsPerEra { get; init; } = 1000;
 
     /// <summary>Whether state reports are in flight, in the format of protocol version 0 or a later one.</summary>
-    public bool HasReports => _bus.Exists(static one => one.Payload[0] is ReplicationOptions.LockKinds or ReplicationOptions.LockKinds + 5);
+    public bool HasStateReportsInFlight => _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind or ReplicationOptions.FirstLockMessageKind + 5);
 
     /// <summary>Whether lock operations are in flight, in the format of protocol version 0 or a later one.</summary>
-    public bool HasOperations => _bus.Exists(static one => one.Payload[0] is ReplicationOptions.LockKinds + 1 or ReplicationOptions.LockKinds + 6);
+    public bool HasOperationsInFlight => _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 1 or ReplicationOptions.FirstLockMessageKind + 6);
 
     public Member Start(ushort id, ulong incarnation) => new(this, id, incarnation);
 
@@ -40,22 +40,22 @@ internal sealed class LockCluster
     public void InstallView(ulong sequence, bool isQuorate, params Member[] members)
     {
         var ring = new RingId(members[0].Id, sequence, members[0].Incarnation);
-        var view = new View(ViewId.Regular(ring), [.. members.Select(static member => new ViewMember(member.Id, member.Incarnation)), .. UnawareMembers.Select(static node => new ViewMember(node, 1))], null, [], []);
-        var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, []) { LongestLeases = new LeaseTimes(TimeSpan.FromSeconds(10), LinkDown), ProtocolVersion = ProtocolVersion, QuorateAlone = QuorateAlone };
-        quorum = quorum with { Outdated = UnawareMembers, HasUnawareMember = UnawareMembers.Length > 0 };
+        var view = new View(ViewId.Regular(ring), [.. members.Select(static member => new ViewMember(member.Id, member.Incarnation)), .. MembersUnawareOfUpgrades.Select(static node => new ViewMember(node, 1))], null, [], []);
+        var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, []) { LongestLeases = new LeaseDurations(TimeSpan.FromSeconds(10), LinkDown), ProtocolVersion = ProtocolVersion, NodesQuorateAlone = NodesQuorateAlone };
+        quorum = quorum with { OutdatedMembers = MembersUnawareOfUpgrades, HasPreVersioningMember = MembersUnawareOfUpgrades.Length > 0 };
         foreach (var member in members)
         {
             var before = member.Ring;
             (member.Ring, member.ViewMembers) = (ring, members);
-            if (before != default) member.RunInput(() => member.Tables.OnView(Now, view with { Id = new ViewId(ring, before) }, quorum, Now, member));
-            member.RunInput(() => member.Tables.OnView(Now, view, quorum, Now, member));
+            if (before != default) member.RunInput(() => member.ReplicationCore.OnView(Now, view with { Id = new ViewId(ring, before) }, quorum, Now, member));
+            member.RunInput(() => member.ReplicationCore.OnView(Now, view, quorum, Now, member));
         }
     }
 
     /// <summary>Installs a transitional view on these members. Messages that they deliver afterwards may not have reached the other members.</summary>
     public void InstallTransitionalView(params Member[] members)
     {
-        foreach (var member in members) member.RunInput(() => member.Tables.OnView(Now, new View(new ViewId(member.Ring, member.Ring), [], null, [], []), null!, Now, member));   // the quorum state is not read for a transitional view
+        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnView(Now, new View(new ViewId(member.Ring, member.Ring), [], null, [], []), null!, Now, member));   // the quorum state is not read for a transitional view
     }
 
     /// <summary>Forms the first view of these members and advances time until all earlier leases have expired.</summary>
@@ -71,33 +71,33 @@ internal sealed class LockCluster
     /// <summary>Confirms the ring on each member, which renews its lease.</summary>
     public void ConfirmRing(params Member[] members)
     {
-        foreach (var member in members) member.RunInput(() => member.Tables.OnRingConfirmed(member.Ring, Now + Lease, member));
+        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnRingConfirmed(member.Ring, Now + LeaseDuration, member));
     }
 
     public void Tick(params Member[] members)
     {
-        foreach (var member in members) member.RunInput(() => member.Tables.OnTick(Now, member));
+        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnTick(Now, member));
         DeliverAll();
     }
 
     public void DeliverAll()
     {
-        while (_bus.Count > 0) DeliverNext();
+        while (_messagesInFlight.Count > 0) DeliverNext();
     }
 
     /// <summary>Delivers the next message, with safe ordering, to all members of its sender's view.</summary>
-    public void DeliverNext() => DeliverNext(_bus[0].From.ViewMembers);
+    public void DeliverNext() => DeliverNext(_messagesInFlight[0].From.ViewMembers);
 
     /// <summary>Delivers the next message like <see cref="DeliverNext()"/>, but only to the given members.</summary>
     public void DeliverNext(params Member[] members)
     {
-        var (from, payload) = _bus[0];
-        _bus.RemoveAt(0);
-        foreach (var member in members) member.RunInput(() => member.Tables.OnMessage(Now, new Delivery(from.Ring, new Seq(1), 0, from.Id, from.Incarnation, 1, DeliveryLevel.Safe, 0), payload, member));
+        var (from, payload) = _messagesInFlight[0];
+        _messagesInFlight.RemoveAt(0);
+        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnMessage(Now, new Delivery(from.Ring, new Seq(1), 0, from.Id, from.Incarnation, 1, DeliveryLevel.Safe, 0), payload, member));
     }
 
     /// <summary>Drops all messages that are in flight.</summary>
-    public void DropMessages() => _bus.Clear();
+    public void DropMessages() => _messagesInFlight.Clear();
 
     /// <summary>One simulated node: its lock and replication cores and their effects, without a real ring.</summary>
     internal sealed class Member : IReplicationEffects, ILockEffects
@@ -108,8 +108,8 @@ internal sealed class LockCluster
         {
             (_cluster, Id, Incarnation) = (cluster, new NodeId(id), incarnation);
             Locks = new LockNode(Id, incarnation, new StubResourceTable());
-            Tables = new ReplicationNode(new ReplicationOptions { Self = Id, FirstKind = ReplicationOptions.LockKinds, ServesRemoteClients = true, SnapshotChunkBytes = 100, OperationsMax = 1000, StepsMax = cluster.StepsMax }, incarnation, [Locks], null);
-            Tables.Start(cluster.Now);
+            ReplicationCore = new ReplicationNode(new ReplicationOptions { Self = Id, FirstMessageKind = ReplicationOptions.FirstLockMessageKind, ServesRemoteClients = true, SnapshotChunkBytes = 100, PendingOperationsMax = 1000, StepsPerEraMax = cluster.MaxStepsPerEra }, incarnation, [Locks], null);
+            ReplicationCore.Start(cluster.Now);
         }
 
         public NodeId Id { get; }
@@ -118,7 +118,7 @@ internal sealed class LockCluster
 
         public LockNode Locks { get; }
 
-        public ReplicationNode Tables { get; }
+        public ReplicationNode ReplicationCore { get; }
 
         public RingId Ring { get; set; }
 
@@ -126,12 +126,12 @@ internal sealed class LockCluster
 
         public List<LockEvent> Events { get; } = [];
 
-        public List<FreedLocks> Freed { get; } = [];
+        public List<LocksFreedByDaemonFailure> FreedLockEvents { get; } = [];
 
         /// <summary>The eras that have begun on this node, which a real ring would reserve.</summary>
-        public List<ulong> Eras { get; } = [];
+        public List<ulong> StartedEras { get; } = [];
 
-        public uint OpenSession() => Locks.Open(_cluster.Now, _cluster.Now + Lease, Lease);
+        public uint OpenSession() => Locks.OpenSession(_cluster.Now, _cluster.Now + LeaseDuration, LeaseDuration);
 
         public LockSubmitResult Acquire(uint session, string name = "orders", ulong request = 1, LockMode mode = LockMode.Exclusive)
         {
@@ -142,16 +142,16 @@ internal sealed class LockCluster
 
         public void RunInput(Action input)
         {
-            Locks.IsLeaseExpired = _cluster.Now >= Tables.LeaseExpiresAt;
+            Locks.IsLeaseExpired = _cluster.Now >= ReplicationCore.LeaseExpiresAt;
             if (Locks.IsLeaseExpired && Locks.HoldsAnyLock) Locks.OnLeaseExpired(this);
             input();
-            if (Locks.HasPendingWork) Locks.ProcessPendingWork(Tables.LastDone, _cluster.Now + Tables.LeaseExpiryWait, hasLease: _cluster.Now < Tables.LeaseExpiresAt, this);
-            Tables.EndInput(this);
+            if (Locks.HasPendingWork) Locks.ProcessPendingWork(ReplicationCore.LastCompletedOperation, _cluster.Now + ReplicationCore.LeaseExpiryWait, hasLease: _cluster.Now < ReplicationCore.LeaseExpiresAt, this);
+            ReplicationCore.PersistAndAcknowledge(this);
         }
 
-        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => _cluster._bus.Add((this, payload.ToArray()));
+        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => _cluster._messagesInFlight.Add((this, payload.ToArray()));
 
-        void IReplicationEffects.Persist(TableRecord record) => throw new InvalidOperationException("locks are never persisted");
+        void IReplicationEffects.Persist(PersistedTableState record) => throw new InvalidOperationException("locks are never persisted");
 
         void IReplicationEffects.OperationDone(ulong number, LogPosition position)
         {
@@ -163,14 +163,14 @@ internal sealed class LockCluster
             // Only locks depend on the lease in these tests.
         }
 
-        void IReplicationEffects.EraBegan(ulong era) => Eras.Add(era);
+        void IReplicationEffects.EraBegan(ulong era) => StartedEras.Add(era);
 
         void IReplicationEffects.StateDiverged(NodeId node, LogPosition position) => Assert.Fail($"the table of node {node} differs at {position}");
 
-        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) => Tables.Submit(0, operation, this);
+        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) => ReplicationCore.Submit(0, operation, this);
 
         void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Events.Add(lockEvent);
 
-        void ILockEffects.LocksFreed(FreedLocks freed) => Freed.Add(freed);
+        void ILockEffects.LocksFreed(LocksFreedByDaemonFailure freed) => FreedLockEvents.Add(freed);
     }
 }

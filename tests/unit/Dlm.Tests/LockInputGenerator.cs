@@ -29,7 +29,7 @@ internal sealed class LockInputGenerator(int seed)
     public string LastOperation { get; private set; } = "";
 
     /// <summary>Adapts the current lock table implementation to <see cref="ITable"/>.</summary>
-    internal sealed class CurrentTable : ITable
+    internal sealed class CurrentLockTableAdapter : ITable
     {
         public LockTable Locks { get; set; } = new();
 
@@ -45,13 +45,13 @@ internal sealed class LockInputGenerator(int seed)
     private LogPosition NextPosition => new(_era, ++_step);
 
     /// <summary>Whether the next input starts a view. Joining members receive a snapshot of the table as it is before that input.</summary>
-    public bool IsViewNext { get; private set; } = true;
+    public bool NextInputBeginsView { get; private set; } = true;
 
     /// <summary>Generates the next input, as an action that applies it to a table.</summary>
     public Action<ITable> NextInput()
     {
-        var isView = IsViewNext;
-        IsViewNext = _random.Next(400) == 0;
+        var isView = NextInputBeginsView;
+        NextInputBeginsView = _random.Next(400) == 0;
         if (isView) return NextView();
         var kind = _random.Next(400);
         if (kind < 4 && !_earlierLeasesExpired)

@@ -7,7 +7,7 @@ namespace Membership.Dlm.Tests;
 /// <summary>Compares the lock table with the reference model <see cref="ReferenceLockModel"/> over random operations.</summary>
 public sealed class ModelTests
 {
-    private const int Sessions = 6;
+    private const int SessionCount = 6;
     private static readonly NodeId Node = new(1);
 
     [Theory]
@@ -23,21 +23,21 @@ public sealed class ModelTests
             var operation = RandomOperation(random, model, ref request);
             table.Apply(new LogPosition(7, ++step), Node, operation);
             model.Apply(operation);
-            foreach (var lockEvent in table.Events.Where(static lockEvent => lockEvent is { Kind: LockEventKind.Granted, Mode: LockMode.Exclusive }))
+            foreach (var lockEvent in table.PendingEvents.Where(static lockEvent => lockEvent is { Kind: LockEventKind.Granted, Mode: LockMode.Exclusive }))
             {
-                if (table.Find(lockEvent.Session, lockEvent.Request) is not { Slots: 1, Queue: var queue }) continue;
-                Assert.True(lockEvent.Token > tokens.GetValueOrDefault(queue.Name) || lockEvent.Token == table.Find(lockEvent.Session, lockEvent.Request)!.Token);
+                if (table.Find(lockEvent.Session, lockEvent.Request) is not { SemaphoreSlots: 1, Queue: var queue }) continue;
+                Assert.True(lockEvent.Token > tokens.GetValueOrDefault(queue.Name) || lockEvent.Token == table.Find(lockEvent.Session, lockEvent.Request)!.FencingToken);
                 tokens[queue.Name] = lockEvent.Token;
             }
 
-            table.Events.Clear();
+            table.PendingEvents.Clear();
             if (count % 50 == 0) AssertSame(table, model);
             if (count % 1000 == 0) Assert.False(model.HasDeadlock());
             if (count % 5000 == 0) table = CloneViaSnapshot(table, random, model, ref request, ref step);
         }
 
         AssertSame(table, model);
-        Assert.True(model.Deadlocks > operations / 1000);
+        Assert.True(model.DeadlockCount > operations / 1000);
     }
 
     private static LockTable NewTable(uint protocolVersion)
@@ -56,9 +56,9 @@ public sealed class ModelTests
         while (!isLast)
         {
             var writer = new StateWriter { ProtocolVersion = table.ProtocolVersion };
-            isLast = table.WriteChunk(writer, random.Next(1, 200));
+            isLast = table.WriteSnapshotChunk(writer, random.Next(1, 200));
             var reader = new StateReader(writer.ToArray()) { ProtocolVersion = table.ProtocolVersion };
-            copy.ReadChunk(ref reader);
+            copy.ReadSnapshotChunk(ref reader);
             Assert.True(reader.IsComplete);
             concurrentOperations.Add(RandomOperation(random, model, ref request));
             table.Apply(new LogPosition(7, ++step), Node, concurrentOperations[^1]);
@@ -66,10 +66,10 @@ public sealed class ModelTests
         }
 
         Assert.Equal(digest, copy.Digest);
-        copy.BeginView(new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], Enumerable.Range(0, Sessions).Select(number => new SessionId(Node, 1, (uint)number)).ToHashSet(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
+        copy.BeginView(new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], Enumerable.Range(0, SessionCount).Select(number => new SessionId(Node, 1, (uint)number)).ToHashSet(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
         var first = step - (ulong)concurrentOperations.Count;
         foreach (var operation in concurrentOperations) copy.Apply(new LogPosition(7, ++first), Node, operation);
-        Assert.Equal((table.Digest, table.Count), (copy.Digest, copy.Count));
+        Assert.Equal((table.Digest, table.EntryCount), (copy.Digest, copy.EntryCount));
         return copy;
     }
 
@@ -79,7 +79,7 @@ public sealed class ModelTests
         var waits = random.Next(5) > 0;
         if (model.Rows.Count == 0 || (model.Rows.Count < 24 && random.Next(2) == 0))
         {
-            var session = (uint)random.Next(Sessions);
+            var session = (uint)random.Next(SessionCount);
             if (random.Next(10) > 0) return RandomAcquire(random, model, session, ++request, mode, waits);
             var first = ++request;
             return new LockOperation.AcquireBatch(session, [RandomAcquire(random, model, session, first, mode, waits) with { FirstRequestOfWorkUnit = 0 }, RandomAcquire(random, model, session, ++request, mode, waits) with { FirstRequestOfWorkUnit = first }]);
@@ -107,8 +107,8 @@ public sealed class ModelTests
 
     private static void AssertSame(LockTable table, ReferenceLockModel model)
     {
-        var expected = model.Rows.Select(row => $"{row.Name} {row.Session} {row.Request} {row.Held} {row.Wanted}").Order(StringComparer.Ordinal);
-        var entries = table.Queues.SelectMany(queue => queue.Holders.All.Concat(queue.Waiting.All)).Select(entry => $"{entry.Queue.Name} {entry.Owner.Id.Number} {entry.Request} {entry.Held} {entry.Wanted}");
+        var expected = model.Rows.Select(row => $"{row.Name} {row.Session} {row.Request} {row.HeldMode} {row.RequestedMode}").Order(StringComparer.Ordinal);
+        var entries = table.Queues.SelectMany(queue => queue.Holders.All.Concat(queue.Waiters.All)).Select(entry => $"{entry.Queue.Name} {entry.Owner.Id.Number} {entry.RequestNumber} {entry.HeldMode} {entry.WantedMode}");
         Assert.Equal(expected, entries.Order(StringComparer.Ordinal));
     }
 }

@@ -15,19 +15,19 @@ public sealed class OlderReleaseCompatibilityTests
     [InlineData(3)]
     public void Current_and_older_lock_tables_produce_the_same_events_and_snapshots(int seed)
     {
-        var (generator, current, earlier) = (new LockInputGenerator(seed), new LockInputGenerator.CurrentTable(), new OlderReleaseTable());
+        var (generator, current, earlier) = (new LockInputGenerator(seed), new LockInputGenerator.CurrentLockTableAdapter(), new OlderReleaseTable());
         for (int count = 0, deadlocks = 0; count < 30_000 || deadlocks < 500; count++)
         {
             var applyInput = generator.NextInput();
             applyInput(current);
             applyInput(earlier);
-            deadlocks += current.Locks.Events.Count(static lockEvent => lockEvent.DeadlockDescription is not null);
-            Assert.True(ToComparable([.. earlier.Table.News.Select(WithCurrentWording)]).SequenceEqual(ToComparable(current.Locks.Events)), $"after {count} events, {generator.LastOperation}: {string.Join("; ", current.Locks.Events)} instead of {string.Join("; ", earlier.Table.News)}");
-            current.Locks.Events.Clear();
+            deadlocks += current.Locks.PendingEvents.Count(static lockEvent => lockEvent.DeadlockDescription is not null);
+            Assert.True(ToComparable([.. earlier.Table.News.Select(WithCurrentWording)]).SequenceEqual(ToComparable(current.Locks.PendingEvents)), $"after {count} events, {generator.LastOperation}: {string.Join("; ", current.Locks.PendingEvents)} instead of {string.Join("; ", earlier.Table.News)}");
+            current.Locks.PendingEvents.Clear();
             earlier.Table.News.Clear();
             if (count % 1000 > 0) continue;
-            Assert.Equal((earlier.Table.Digest, earlier.Table.Count), (current.Locks.Digest, current.Locks.Count));
-            Assert.Equal(SnapshotBytes(earlier.Table.BeginCopy, earlier.Table.WritePiece), SnapshotBytes(current.Locks.BeginSnapshot, current.Locks.WriteChunk));
+            Assert.Equal((earlier.Table.Digest, earlier.Table.Count), (current.Locks.Digest, current.Locks.EntryCount));
+            Assert.Equal(SnapshotBytes(earlier.Table.BeginCopy, earlier.Table.WritePiece), SnapshotBytes(current.Locks.BeginSnapshot, current.Locks.WriteSnapshotChunk));
         }
     }
 

@@ -4,16 +4,16 @@ namespace Membership.Dlm.Tests;
 internal sealed class ReferenceLockModel
 {
     // The mode compatibility matrix. Rows are held modes and columns are requested modes, both in the order of LockMode.
-    private static readonly string[] Compatibility = ["yyyyyy", "yyyyyn", "yyynnn", "yynynn", "yynnnn", "ynnnnn"];
+    private static readonly string[] ModeCompatibilityMatrix = ["yyyyyy", "yyyyyn", "yyynnn", "yynynn", "yynnnn", "ynnnnn"];
 
-    private readonly List<Row> _rows = [];
+    private readonly List<LockRequestRow> _rows = [];
     private int _waitSequence;
 
     /// <summary>The protocol version to model. From version 1 on, a try-lock may queue behind identical try-locks, and a conversion to the held mode cancels a pending conversion.</summary>
     public uint ProtocolVersion { get; init; }
 
     /// <summary>One session's request for one lock, either held or waiting.</summary>
-    internal sealed class Row
+    internal sealed class LockRequestRow
     {
         public required uint Session { get; init; }
 
@@ -23,11 +23,11 @@ internal sealed class ReferenceLockModel
 
         public required (uint Session, ulong First) WorkUnit { get; init; }
 
-        public LockMode? Held { get; set; }
+        public LockMode? HeldMode { get; set; }
 
-        public LockMode? Wanted { get; set; }
+        public LockMode? RequestedMode { get; set; }
 
-        public int Slots { get; set; }
+        public int SemaphoreSlotCount { get; set; }
 
         public bool IsCached { get; set; }
 
@@ -38,9 +38,9 @@ internal sealed class ReferenceLockModel
         public int WaitSequence { get; set; }
     }
 
-    public IReadOnlyList<Row> Rows => _rows;
+    public IReadOnlyList<LockRequestRow> Rows => _rows;
 
-    public int Deadlocks { get; private set; }
+    public int DeadlockCount { get; private set; }
 
     public void Apply(LockOperation operation)
     {
@@ -48,109 +48,109 @@ internal sealed class ReferenceLockModel
         {
             case LockOperation.Acquire requested:
                 var workUnit = (requested.Session, requested.FirstRequestOfWorkUnit > 0 ? requested.FirstRequestOfWorkUnit : requested.Request);
-                RequestMode(new Row { Session = requested.Session, Request = requested.Request, Name = requested.Name, IsCached = requested.IsCached, Slots = requested.Slots, WorkUnit = workUnit }, requested.Mode, requested.Waits);
+                RequestMode(new LockRequestRow { Session = requested.Session, Request = requested.Request, Name = requested.Name, IsCached = requested.IsCached, SemaphoreSlotCount = requested.Slots, WorkUnit = workUnit }, requested.Mode, requested.Waits);
                 break;
             case LockOperation.AcquireBatch requested:
                 foreach (var one in requested.Locks) Apply(one);
                 break;
-            case LockOperation.Convert requested when ProtocolVersion > 0 && Find(requested.Session, requested.Request) is { Held: { } held, Wanted: not null } row && held == requested.Mode:
-                row.Wanted = null;
-                ServeWaiters(row.Name);
+            case LockOperation.Convert requested when ProtocolVersion > 0 && Find(requested.Session, requested.Request) is { HeldMode: { } held, RequestedMode: not null } row && held == requested.Mode:
+                row.RequestedMode = null;
+                GrantToWaiters(row.Name);
                 break;
-            case LockOperation.Convert requested when Find(requested.Session, requested.Request) is { Held: not null, Wanted: null } row:
+            case LockOperation.Convert requested when Find(requested.Session, requested.Request) is { HeldMode: not null, RequestedMode: null } row:
                 RequestMode(row, requested.Mode, requested.Waits);
                 break;
             case LockOperation.Use requested when Find(requested.Session, requested.Request) is { IsCached: true } row:
                 row.IsCached = false;
                 BreakDeadlocks(row);
-                ServeWaiters(row.Name);
+                GrantToWaiters(row.Name);
                 break;
             case LockOperation.Release requested when Find(requested.Session, requested.Request) is { } row: Remove(row); break;
             case LockOperation.Close requested:
                 var left = _rows.Where(row => row.Session == requested.Session).ToList();
                 _rows.RemoveAll(left.Contains);
-                foreach (var row in left) ServeWaiters(row.Name);
+                foreach (var row in left) GrantToWaiters(row.Name);
                 break;
             default: break;
         }
     }
 
-    public Row? Find(uint session, ulong request) => _rows.Find(row => row.Session == session && row.Request == request);
+    public LockRequestRow? Find(uint session, ulong request) => _rows.Find(row => row.Session == session && row.Request == request);
 
     /// <summary>Returns whether there is a deadlock, that is, a work unit that directly or indirectly waits for itself.</summary>
-    public bool HasDeadlock() => _rows.Exists(row => row.Wanted is not null && IsDeadlocked(row));
+    public bool HasDeadlock() => _rows.Exists(row => row.RequestedMode is not null && IsDeadlocked(row));
 
-    private void RequestMode(Row row, LockMode mode, bool waits)
+    private void RequestMode(LockRequestRow row, LockMode mode, bool waits)
     {
         var isNew = !_rows.Contains(row);
-        var isFirst = !_rows.Exists(other => other.Name == row.Name && other.Wanted is not null && (isNew || other.Held is not null));
-        if (isFirst && IsFree(row, mode))
+        var isFirst = !_rows.Exists(other => other.Name == row.Name && other.RequestedMode is not null && (isNew || other.HeldMode is not null));
+        if (isFirst && CanGrant(row, mode))
         {
             if (isNew) _rows.Add(row);
-            else row.Slots = 1;
-            row.Held = mode;
+            else row.SemaphoreSlotCount = 1;
+            row.HeldMode = mode;
             if (!isNew) BreakDeadlocks(row);
-            ServeWaiters(row.Name);
+            GrantToWaiters(row.Name);
             return;
         }
 
-        var isDeadlock = !isNew && _rows.Exists(other => other.Name == row.Name && other is { Held: not null, Wanted: { } wanted } && !AreCompatible(wanted, row.Held!.Value));
-        var isBehindTries = ProtocolVersion > 0 && (row.Slots > 1 || AreCompatible(mode, mode)) && !_rows.Exists(other => other.Name == row.Name && other.Wanted is { } wanted && !(other.IsTryLock && wanted == mode && other.Slots == row.Slots));
-        if (isDeadlock || (!waits && !(isNew && (isFirst || isBehindTries) && IsFree(row, mode, ignoresCached: true)))) return;
-        (row.Wanted, row.WaitSequence, row.IsTryLock) = (mode, ++_waitSequence, !waits);
+        var isDeadlock = !isNew && _rows.Exists(other => other.Name == row.Name && other is { HeldMode: not null, RequestedMode: { } wanted } && !AreCompatible(wanted, row.HeldMode!.Value));
+        var isBehindTries = ProtocolVersion > 0 && (row.SemaphoreSlotCount > 1 || AreCompatible(mode, mode)) && !_rows.Exists(other => other.Name == row.Name && other.RequestedMode is { } wanted && !(other.IsTryLock && wanted == mode && other.SemaphoreSlotCount == row.SemaphoreSlotCount));
+        if (isDeadlock || (!waits && !(isNew && (isFirst || isBehindTries) && CanGrant(row, mode, ignoresCached: true)))) return;
+        (row.RequestedMode, row.WaitSequence, row.IsTryLock) = (mode, ++_waitSequence, !waits);
         if (isNew) _rows.Add(row);
-        if (waits && _rows.Exists(other => other.WorkUnit == row.WorkUnit && other.Wanted is not null && IsDeadlocked(other))) Refuse(row);
-        ServeWaiters(row.Name);
+        if (waits && _rows.Exists(other => other.WorkUnit == row.WorkUnit && other.RequestedMode is not null && IsDeadlocked(other))) Refuse(row);
+        GrantToWaiters(row.Name);
     }
 
-    private void Refuse(Row row)
+    private void Refuse(LockRequestRow row)
     {
-        Deadlocks++;
-        row.Wanted = null;
-        if (row.Held is null) _rows.Remove(row);
+        DeadlockCount++;
+        row.RequestedMode = null;
+        if (row.HeldMode is null) _rows.Remove(row);
     }
 
-    private void BreakDeadlocks(Row row)
+    private void BreakDeadlocks(LockRequestRow row)
     {
-        foreach (var other in _rows.Where(other => other.WorkUnit == row.WorkUnit && other.Wanted is not null).ToList())
+        foreach (var other in _rows.Where(other => other.WorkUnit == row.WorkUnit && other.RequestedMode is not null).ToList())
         {
-            if (other.Wanted is null || !IsDeadlocked(other)) continue;
+            if (other.RequestedMode is null || !IsDeadlocked(other)) continue;
             Refuse(other);
-            ServeWaiters(other.Name);
+            GrantToWaiters(other.Name);
         }
     }
 
-    private void Remove(Row row)
+    private void Remove(LockRequestRow row)
     {
         _rows.Remove(row);
-        ServeWaiters(row.Name);
+        GrantToWaiters(row.Name);
     }
 
-    private void ServeWaiters(string name)
+    private void GrantToWaiters(string name)
     {
-        while (Queue(name).FirstOrDefault() is { } next && IsFree(next, next.Wanted!.Value))
+        while (GetWaiters(name).FirstOrDefault() is { } next && CanGrant(next, next.RequestedMode!.Value))
         {
-            if (next.Held is not null) next.Slots = 1;
-            (next.Held, next.Wanted) = (next.Wanted, null);
+            if (next.HeldMode is not null) next.SemaphoreSlotCount = 1;
+            (next.HeldMode, next.RequestedMode) = (next.RequestedMode, null);
         }
 
-        if (_rows.Find(row => row.Name == name && row is { Held: null, IsTryLock: true }) is not { } trying) return;
-        if (Queue(name).First() == trying && IsFree(trying, trying.Wanted!.Value, ignoresCached: true)) return;
+        if (_rows.Find(row => row.Name == name && row is { HeldMode: null, IsTryLock: true }) is not { } trying) return;
+        if (GetWaiters(name).First() == trying && CanGrant(trying, trying.RequestedMode!.Value, ignoresCached: true)) return;
         _rows.Remove(trying);
-        ServeWaiters(name);
+        GrantToWaiters(name);
     }
 
-    private IEnumerable<Row> Queue(string name) => _rows.Where(row => row.Name == name && row.Wanted is not null).OrderBy(row => row.Held is null).ThenBy(row => row.WaitSequence);
+    private IEnumerable<LockRequestRow> GetWaiters(string name) => _rows.Where(row => row.Name == name && row.RequestedMode is not null).OrderBy(row => row.HeldMode is null).ThenBy(row => row.WaitSequence);
 
-    private bool IsDeadlocked(Row row)
+    private bool IsDeadlocked(LockRequestRow row)
     {
-        var (seen, open) = (new HashSet<Row> { row }, new Queue<Row>([row]));
+        var (seen, open) = (new HashSet<LockRequestRow> { row }, new Queue<LockRequestRow>([row]));
         while (open.TryDequeue(out var waiter))
         {
-            foreach (var blocker in _rows.Where(other => MustEndBefore(other, waiter)))
+            foreach (var blocker in _rows.Where(other => BlocksWaiter(other, waiter)))
             {
                 if (blocker.WorkUnit == row.WorkUnit) return true;
-                foreach (var next in _rows.Where(next => next.WorkUnit == blocker.WorkUnit && next.Wanted is not null && seen.Add(next))) open.Enqueue(next);
+                foreach (var next in _rows.Where(next => next.WorkUnit == blocker.WorkUnit && next.RequestedMode is not null && seen.Add(next))) open.Enqueue(next);
             }
         }
 
@@ -158,20 +158,20 @@ internal sealed class ReferenceLockModel
     }
 
     /// <summary>Returns whether another request blocks the waiter, by conflicting with it or with a request that is queued ahead of it.</summary>
-    private bool MustEndBefore(Row other, Row waiter)
+    private bool BlocksWaiter(LockRequestRow other, LockRequestRow waiter)
     {
-        if (other == waiter || other.Name != waiter.Name || waiter is { Held: null, Slots: > 1 }) return false;
-        var queueUpToWaiter = Queue(waiter.Name).TakeWhile(row => row != waiter).Append(waiter).ToList();
-        var holds = other is { Held: { } held, IsCached: false } && queueUpToWaiter.Exists(row => !AreCompatible(held, row.Wanted!.Value));
-        return holds || (queueUpToWaiter.Contains(other) && queueUpToWaiter.SkipWhile(row => row != other).Skip(1).Any(row => !AreCompatible(other.Wanted!.Value, row.Wanted!.Value)));
+        if (other == waiter || other.Name != waiter.Name || waiter is { HeldMode: null, SemaphoreSlotCount: > 1 }) return false;
+        var queueUpToWaiter = GetWaiters(waiter.Name).TakeWhile(row => row != waiter).Append(waiter).ToList();
+        var holds = other is { HeldMode: { } held, IsCached: false } && queueUpToWaiter.Exists(row => !AreCompatible(held, row.RequestedMode!.Value));
+        return holds || (queueUpToWaiter.Contains(other) && queueUpToWaiter.SkipWhile(row => row != other).Skip(1).Any(row => !AreCompatible(other.RequestedMode!.Value, row.RequestedMode!.Value)));
     }
 
-    private bool IsFree(Row row, LockMode mode, bool ignoresCached = false)
+    private bool CanGrant(LockRequestRow row, LockMode mode, bool ignoresCached = false)
     {
-        var conflicting = _rows.Where(other => other != row && other.Name == row.Name && other.Held is { } held && !AreCompatible(held, mode) && !(ignoresCached && other.IsCached)).ToList();
-        var slots = row.Held is null ? row.Slots : 1;
-        return conflicting.Count == 0 || (conflicting.Count < slots && conflicting.TrueForAll(other => other.Slots > 1));
+        var conflicting = _rows.Where(other => other != row && other.Name == row.Name && other.HeldMode is { } held && !AreCompatible(held, mode) && !(ignoresCached && other.IsCached)).ToList();
+        var slots = row.HeldMode is null ? row.SemaphoreSlotCount : 1;
+        return conflicting.Count == 0 || (conflicting.Count < slots && conflicting.TrueForAll(other => other.SemaphoreSlotCount > 1));
     }
 
-    private static bool AreCompatible(LockMode held, LockMode requested) => Compatibility[(int)held][(int)requested] == 'y';
+    private static bool AreCompatible(LockMode held, LockMode requested) => ModeCompatibilityMatrix[(int)held][(int)requested] == 'y';
 }

@@ -58,7 +58,7 @@ public sealed class RollbackTests
         var (first, second) = (n1.OpenSession(), n2.OpenSession());
         n1.RunInput(() => n1.Locks.Acquire(first, [new LockOperation.Acquire(first, 1, "orders", LockMode.ProtectedRead, Waits: true)], n1));
         cluster.DeliverAll();
-        n1.RunInput(() => n1.Locks.Convert(first, new LockOperation.Convert(first, 1, LockMode.Exclusive, Waits: true), n1));
+        n1.RunInput(() => n1.Locks.ConvertLockMode(first, new LockOperation.Convert(first, 1, LockMode.Exclusive, Waits: true), n1));
         n2.RunInput(() => n2.Locks.Acquire(second, [new LockOperation.Acquire(second, 1, "orders", LockMode.ProtectedRead, Waits: true)], n2));
         PartitionNodes(cluster, n1, n2);
         Assert.Equal([LockMode.ProtectedRead], n1.Events.Select(static lockEvent => lockEvent.Mode));
@@ -73,7 +73,7 @@ public sealed class RollbackTests
         var (oldSession, newSession) = (n2.OpenSession(), n1.OpenSession());
         n2.Acquire(oldSession);
         cluster.DeliverAll();
-        n1.RunInput(() => n1.Locks.Resume(newSession, n2.Locks.IdOf(oldSession), n1));
+        n1.RunInput(() => n1.Locks.ResumeMigratedSession(newSession, n2.Locks.GetSessionId(oldSession), n1));
         cluster.InstallTransitionalView(n1, n2);
         cluster.DeliverNext(n1);
         cluster.InstallView(8, true, n1);
@@ -86,7 +86,7 @@ public sealed class RollbackTests
 
     private static LockCluster CreateTwoNodeCluster(out LockCluster.Member n1, out LockCluster.Member n2)
     {
-        var cluster = new LockCluster { QuorateAlone = [new NodeId(1), new NodeId(2)] };
+        var cluster = new LockCluster { NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
         (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         n1.OpenSession();   // without a session, the nodes exchange no lock messages
         cluster.FormFirstView(n1, n2);

@@ -24,7 +24,7 @@ public sealed class SessionTests : ILockEffects
     public SessionTests()
     {
         _node = new LockNode(Self, 1, null!);   // these tests never query the nodes that are confirmed down
-        _session = _node.Open(default, default, Lease);
+        _session = _node.OpenSession(default, default, Lease);
         BeginView();
     }
 
@@ -72,10 +72,10 @@ public sealed class SessionTests : ILockEffects
         Acquire();
         ApplyAll();
         Table.Suspend();
-        _node.Revoke(_node.IdOf(_session), this);
+        _node.RevokeSession(_node.GetSessionId(_session), this);
         ApplyAll();
         BeginView();
-        Assert.Null(_node.Extend(_session, default, default, Lease));
+        Assert.Null(_node.RenewSessionLease(_session, default, default, Lease));
     }
 
     [Fact]
@@ -109,12 +109,12 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         ApplyAll();
-        _node.Extend(_session, default, new Instant(2_000_000_000), Lease);
+        _node.RenewSessionLease(_session, default, new Instant(2_000_000_000), Lease);
         _node.OnTick(new Instant(2_100_000_000), this);
         Assert.Single(_events);
         _node.OnTick(_node.NextDeadline, this);
         Assert.Equal((LockEventKind.Lost, 0UL), (_events[^1].Kind, _events[^1].Request));
-        Assert.Null(_node.Extend(_session, default, default, Lease));
+        Assert.Null(_node.RenewSessionLease(_session, default, default, Lease));
         ApplyAll();
         Assert.Empty(_node.Entries);
     }
@@ -124,10 +124,10 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         ApplyAll();
-        var other = _node.Open(default, default, Lease);
+        var other = _node.OpenSession(default, default, Lease);
         _node.OnLeaseExpired(this);
-        Assert.Null(_node.Extend(_session, default, default, Lease));
-        Assert.NotNull(_node.Extend(other, default, default, Lease));
+        Assert.Null(_node.RenewSessionLease(_session, default, default, Lease));
+        Assert.NotNull(_node.RenewSessionLease(other, default, default, Lease));
     }
 
     [Fact]
@@ -149,9 +149,9 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         ApplyAll();
-        var next = _node.Open(default, new Instant(900), Lease);
-        Assert.True(_node.Resume(next, _node.IdOf(_session), this));
-        Assert.Equal(default(Instant), _node.Extend(next, default, new Instant(900), Lease));
+        var next = _node.OpenSession(default, new Instant(900), Lease);
+        Assert.True(_node.ResumeMigratedSession(next, _node.GetSessionId(_session), this));
+        Assert.Equal(default(Instant), _node.RenewSessionLease(next, default, new Instant(900), Lease));
         _events.Clear();
         if (isViewInterrupted) Table.Suspend();
         ApplyAll();
@@ -162,7 +162,7 @@ public sealed class SessionTests : ILockEffects
         }
 
         Assert.Equal([(1UL, LockEventKind.Granted), (0UL, LockEventKind.Resumed)], _events.Where(lockEvent => lockEvent.Session.Number == next).Select(lockEvent => (lockEvent.Request, lockEvent.Kind)));
-        Assert.Equal(new Instant(900), _node.Extend(next, default, new Instant(900), Lease));
+        Assert.Equal(new Instant(900), _node.RenewSessionLease(next, default, new Instant(900), Lease));
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed class SessionTests : ILockEffects
     [InlineData(1u)]
     public void Locks_lost_at_lease_expiry_stay_reserved_for_the_clock_drift_margin(uint? newViewProtocolVersion)
     {
-        _node.Extend(_session, default, new Instant(1_000_000_000), Lease);
+        _node.RenewSessionLease(_session, default, new Instant(1_000_000_000), Lease);
         Acquire();
         ApplyAll();
         _events.Clear();
@@ -195,7 +195,7 @@ public sealed class SessionTests : ILockEffects
         _node.OnLeaseExpired(this);
 
         Assert.Equal(LockEventKind.Lost, Assert.Single(_events).Kind);
-        Assert.Null(_node.Extend(_session, new Instant(1_000_000_000), new Instant(2_000_000_000), Lease));
+        Assert.Null(_node.RenewSessionLease(_session, new Instant(1_000_000_000), new Instant(2_000_000_000), Lease));
         if (newViewProtocolVersion is { } protocolVersion)
         {
             Table.EndView();
@@ -223,7 +223,7 @@ public sealed class SessionTests : ILockEffects
         Table.EndView();
         BeginView(protocolVersion: protocolVersion);
 
-        Assert.Null(_node.Extend(next, default, new Instant(900), Lease));
+        Assert.Null(_node.RenewSessionLease(next, default, new Instant(900), Lease));
         _node.OnTick(new Instant(8_000_000_000), this);
         ApplyAll();
         Assert.Single(_node.Entries);
@@ -236,7 +236,7 @@ public sealed class SessionTests : ILockEffects
     public void Session_closed_during_migration_leaves_no_locks()
     {
         var next = BeginMigration();
-        _node.Close(next, isLost: false, this);
+        _node.CloseSession(next, isLost: false, this);
         ApplyAll();
         Assert.Empty(_node.Entries);
     }
@@ -279,9 +279,9 @@ public sealed class SessionTests : ILockEffects
     public void Every_conversion_request_gets_a_result()
     {
         Table.SetProtocolVersion(1);
-        LockSubmitResult Convert(LockMode mode, ulong request = 1) => _node.Convert(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
+        LockSubmitResult Convert(LockMode mode, ulong request = 1) => _node.ConvertLockMode(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
         Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));
-        var other = _node.Open(default, default, Lease);
+        var other = _node.OpenSession(default, default, Lease);
         foreach (var session in (uint[])[_session, other]) _node.Acquire(session, [new LockOperation.Acquire(session, 1, "orders", LockMode.ProtectedRead, Waits: true)], this);
         Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));   // the request is not granted yet
         ApplyAll();
@@ -305,12 +305,12 @@ public sealed class SessionTests : ILockEffects
         LockSubmitResult RequestLock(uint session, ulong request) => _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
         Assert.Equal(LockSubmitResult.NumberInUse, RequestLock(_session, 1));
 
-        var former = _node.Open(default, default, Lease);
+        var former = _node.OpenSession(default, default, Lease);
         RequestLock(_session, 2);
         RequestLock(former, 1);
         ApplyAll();
-        var next = _node.Open(default, default, Lease);
-        _node.Resume(next, _node.IdOf(former), this);
+        var next = _node.OpenSession(default, default, Lease);
+        _node.ResumeMigratedSession(next, _node.GetSessionId(former), this);
         ApplyAll();
         _submitted.Clear();   // drops the operation that closes the former session
         Assert.Equal((LockSubmitResult.Accepted, LockSubmitResult.NumberInUse), (RequestLock(next, 1), RequestLock(next, 1)));
@@ -350,8 +350,8 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         ApplyAll();
-        var next = _node.Open(default, default, Lease);
-        _node.Resume(next, _node.IdOf(_session), this);
+        var next = _node.OpenSession(default, default, Lease);
+        _node.ResumeMigratedSession(next, _node.GetSessionId(_session), this);
         return next;
     }
 

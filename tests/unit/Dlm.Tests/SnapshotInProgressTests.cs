@@ -30,7 +30,7 @@ public sealed class SnapshotInProgressTests
         joined.Apply(new LogPosition(2, 1), Node2Session.Node, change);
         foreach (var each in (LockTable[])[table, joined]) each.Apply(new LogPosition(2, 2), Node2Session.Node, new LockOperation.Resume(Node2Session.Number + 1, Node1Session));
 
-        Assert.Equal(4, joined.Count);
+        Assert.Equal(4, joined.EntryCount);
         Assert.Equal(table.Digest, joined.Digest);
     }
 
@@ -40,9 +40,9 @@ public sealed class SnapshotInProgressTests
     private static bool TransferChunk(LockTable table, LockTable joined)
     {
         var writer = new StateWriter();
-        var isLast = table.WriteChunk(writer, 50);
+        var isLast = table.WriteSnapshotChunk(writer, 50);
         var reader = new StateReader(writer.ToArray());
-        joined.ReadChunk(ref reader);
+        joined.ReadSnapshotChunk(ref reader);
         return isLast;
     }
 }

@@ -14,7 +14,7 @@ public sealed class SnapshotTests
     [InlineData(4, 1)]
     public void Table_restored_from_a_snapshot_makes_the_same_decisions_as_the_original(int seed, uint protocolVersion)
     {
-        var (generator, random, first, joined) = (new LockInputGenerator(seed), new Random(seed), new LockInputGenerator.CurrentTable(), new LockInputGenerator.CurrentTable());
+        var (generator, random, first, joined) = (new LockInputGenerator(seed), new Random(seed), new LockInputGenerator.CurrentLockTableAdapter(), new LockInputGenerator.CurrentLockTableAdapter());
         first.Locks = new LockTable { ProtocolVersion = protocolVersion, LocksPerStepMax = 3, NamesPerSweep = 1 };   // small limits defer much of the work to sweeps from protocol version 1 on
         var (receiving, sweeps, snapshots) = (new LockTable(), 0, 0);
         List<Action<LockInputGenerator.ITable>> postponed = [];
@@ -22,7 +22,7 @@ public sealed class SnapshotTests
         var isTransferring = false;
         for (var count = 0; count < 30_000; count++)
         {
-            if (generator.IsViewNext)
+            if (generator.NextInputBeginsView)
             {
                 (isTransferring, receiving) = (true, CreateWithSameSettings(first.Locks));
                 first.Locks.BeginSnapshot();
@@ -42,7 +42,7 @@ public sealed class SnapshotTests
             postponed.Clear();
             expected.Clear();
             if (count % 20 > 0) continue;
-            Assert.Equal((first.Locks.Digest, first.Locks.Count, first.Locks.IsSweeping), (joined.Locks.Digest, joined.Locks.Count, joined.Locks.IsSweeping));
+            Assert.Equal((first.Locks.Digest, first.Locks.EntryCount, first.Locks.IsSweeping), (joined.Locks.Digest, joined.Locks.EntryCount, joined.Locks.IsSweeping));
             Assert.All(first.Locks.Queues, static queue => AssertHoldersAreCompatible([.. queue.Holders.All]));
             sweeps += first.Locks.IsSweeping ? 1 : 0;
         }
@@ -72,11 +72,11 @@ public sealed class SnapshotTests
         foreach (var each in (LockTable[])[table, joined])
         {
             BeginView(each, 2);
-            each.Events.Clear();
+            each.PendingEvents.Clear();
             each.Apply(new LogPosition(2, 1), one.Node, new LockOperation.Use(one.Number, 1));
         }
 
-        Assert.Equal([2UL], table.Events.Where(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock).Select(static lockEvent => lockEvent.Request));
+        Assert.Equal([2UL], table.PendingEvents.Where(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock).Select(static lockEvent => lockEvent.Request));
         Assert.Equal(TakeDecisions(table), TakeDecisions(joined));
         Assert.Equal(table.Digest, joined.Digest);
     }
@@ -84,15 +84,15 @@ public sealed class SnapshotTests
     /// <summary>Removes and returns the table's events, without deadlock descriptions and without the Wanted notifications, which may be repeated to holders.</summary>
     private static List<Decision> TakeDecisions(LockTable table)
     {
-        var decisions = table.Events.Where(static lockEvent => lockEvent.Kind != LockEventKind.Wanted)
+        var decisions = table.PendingEvents.Where(static lockEvent => lockEvent.Kind != LockEventKind.Wanted)
             .Select(static lockEvent => new Decision(lockEvent.Session, lockEvent.Request, lockEvent.Kind, lockEvent.Mode, lockEvent.Token, System.Convert.ToHexString(lockEvent.Value ?? []), lockEvent.IsInDoubt)).ToList();
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         return decisions;
     }
 
     private static void AssertHoldersAreCompatible(IReadOnlyList<LockEntry> holders)
     {
-        foreach (var one in holders) Assert.All(holders, other => Assert.True(one == other || one.Slots > 1 || other.Slots > 1 || LockModes.AreCompatible(one.Held!.Value, other.Held!.Value)));
+        foreach (var one in holders) Assert.All(holders, other => Assert.True(one == other || one.SemaphoreSlots > 1 || other.SemaphoreSlots > 1 || LockModes.AreCompatible(one.HeldMode!.Value, other.HeldMode!.Value)));
     }
 
     private static LockTable CloneViaSnapshot(LockTable table)
@@ -113,9 +113,9 @@ public sealed class SnapshotTests
     private static bool TransferChunk(LockTable table, LockTable copy, int bytes)
     {
         var writer = new StateWriter();
-        var isLast = table.WriteChunk(writer, bytes);
+        var isLast = table.WriteSnapshotChunk(writer, bytes);
         var reader = new StateReader(writer.ToArray()) { ProtocolVersion = table.ProtocolVersion };
-        copy.ReadChunk(ref reader);
+        copy.ReadSnapshotChunk(ref reader);
         Assert.True(reader.IsComplete);
         return isLast;
     }

@@ -56,7 +56,7 @@ public sealed class ViewTests
         Acquire(table, Second, "orders");
         Acquire(table, Third, "orders");
         BeginView(table, 2, earlierLeasesExpired: false, Second, Third);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1, IsReplay: true));
         Assert.Empty(TakeGrantedSessions(table));
         table.OnEarlierLeasesExpired(NextPosition());
@@ -72,7 +72,7 @@ public sealed class ViewTests
         BeginView(table, 2, earlierLeasesExpired: false, Second, Third);
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1));
         BeginView(table, 3, earlierLeasesExpired: false, Second, Third);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         Acquire(table, Third, "orders");
         Assert.Empty(TakeGrantedSessions(table));
         table.OnEarlierLeasesExpired(NextPosition());
@@ -85,7 +85,7 @@ public sealed class ViewTests
         var table = CreateTable();
         Acquire(table, Second, "orders");
         Acquire(table, Third, "orders");
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         (_era, SessionId[] members) = (2, [Second, Third]);
         table.BeginView(new LogPosition(2, 0), members.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)), new HashSet<SessionId> { Third }, new HashSet<SessionId> { Second }, earlierLeasesExpired: false, new HashSet<NodeId>());
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1));
@@ -120,7 +120,7 @@ public sealed class ViewTests
         table.OnEarlierLeasesExpired(NextPosition());
         Acquire(table, Second, "orders");
         Assert.Equal([First], TakeGrantedSessions(table));
-        Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.Held);
+        Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.HeldMode);
     }
 
     [Theory]
@@ -132,7 +132,7 @@ public sealed class ViewTests
         foreach (var session in isLostFirst ? (SessionId[])[First, Second] : [Second, First]) Acquire(table, session, "orders", mode: LockMode.ConcurrentWrite);
         table.Apply(NextPosition(), Second.Node, new LockOperation.Convert(Second.Number, 1, LockMode.ProtectedWrite, Waits: true));
         Acquire(table, Third, "orders", mode: LockMode.ConcurrentWrite);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         table.BeginView(new LogPosition(9, 0), [KeyValuePair.Create(Second.Node, Second.Incarnation), KeyValuePair.Create(Third.Node, Third.Incarnation)], new HashSet<SessionId> { Third }, new HashSet<SessionId>(), earlierLeasesExpired: false, new HashSet<NodeId>());
         Assert.Empty(TakeGrantedSessions(table));   // the failed node may have converted to a stronger mode in the meantime
     }
@@ -145,19 +145,19 @@ public sealed class ViewTests
         Acquire(table, Second, "orders");
         table.Apply(NextPosition(), First.Node, new LockOperation.Write(First.Number, 1, [7]));
         table.Apply(NextPosition(), Second.Node, new LockOperation.Write(Second.Number, 1, [8]));   // ignored, because this session is only a waiter
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         table.Apply(NextPosition(), First.Node, new LockOperation.Release(First.Number, 1));
-        Assert.Equal([7], Assert.Single(table.Events).Value!);
-        Assert.False(table.Events[0].IsInDoubt);
+        Assert.Equal([7], Assert.Single(table.PendingEvents).Value!);
+        Assert.False(table.PendingEvents[0].IsInDoubt);
         Acquire(table, Third, "orders");
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         table.Apply(NextPosition(), Second.Node, new LockOperation.Close(Second.Number));
-        Assert.Equal([7], Assert.Single(table.Events).Value!);
-        Assert.True(table.Events[0].IsInDoubt);
+        Assert.Equal([7], Assert.Single(table.PendingEvents).Value!);
+        Assert.True(table.PendingEvents[0].IsInDoubt);
         table.Apply(NextPosition(), Third.Node, new LockOperation.Release(Third.Number, 1));
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         Acquire(table, First, "orders", 2);
-        Assert.Empty(Assert.Single(table.Events).Value!);
+        Assert.Empty(Assert.Single(table.PendingEvents).Value!);
     }
 
     [Theory]
@@ -172,7 +172,7 @@ public sealed class ViewTests
         table.ProtocolVersion = 1;
         Acquire(table, First, "orders");
         Acquire(table, Second, "orders");
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         if (ending == "node lost") BeginView(table, 2, earlierLeasesExpired: true, Second, Third);
         else
         {
@@ -184,7 +184,7 @@ public sealed class ViewTests
             });
         }
 
-        Assert.Equal((Second, LockEventKind.Granted, isInDoubt), (Assert.Single(table.Events).Session, table.Events[0].Kind, table.Events[0].IsInDoubt));
+        Assert.Equal((Second, LockEventKind.Granted, isInDoubt), (Assert.Single(table.PendingEvents).Session, table.PendingEvents[0].Kind, table.PendingEvents[0].IsInDoubt));
     }
 
     [Fact]
@@ -192,17 +192,17 @@ public sealed class ViewTests
     {
         var table = CreateTable();
         BeginView(table, 2, earlierLeasesExpired: false, Second, Third);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         TryAcquire(table, Second, "orders");
-        Assert.Empty(table.Events);
+        Assert.Empty(table.PendingEvents);
         table.OnEarlierLeasesExpired(NextPosition());
         Assert.Equal([Second], TakeGrantedSessions(table));
 
         BeginView(table, 10, earlierLeasesExpired: false, Second, Third);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         TryAcquire(table, Third, "mail");
         table.OnIndefinitePartition(NextPosition());   // the absent node may hold the lock for as long as the partition lasts
-        Assert.Equal((Third, LockEventKind.Busy), (Assert.Single(table.Events).Session, table.Events[0].Kind));
+        Assert.Equal((Third, LockEventKind.Busy), (Assert.Single(table.PendingEvents).Session, table.PendingEvents[0].Kind));
     }
 
     [Fact]
@@ -210,12 +210,12 @@ public sealed class ViewTests
     {
         var table = CreateTable();
         Acquire(table, Second, "orders");
-        var first = Assert.Single(table.Events).Token;
+        var first = Assert.Single(table.PendingEvents).Token;
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1));
         BeginView(table, 2, earlierLeasesExpired: true, Second);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         Acquire(table, Second, "orders", 2);
-        Assert.True(Assert.Single(table.Events).Token > first);
+        Assert.True(Assert.Single(table.PendingEvents).Token > first);
     }
 
     [Fact]
@@ -224,10 +224,10 @@ public sealed class ViewTests
         var table = CreateTable();
         Acquire(table, First, "orders", mode: LockMode.ProtectedRead);
         Acquire(table, Second, "orders", mode: LockMode.ProtectedRead);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         table.Apply(NextPosition(), First.Node, new LockOperation.Convert(First.Number, 1, LockMode.Exclusive, Waits: true));
         table.Apply(NextPosition(), Second.Node, new LockOperation.Convert(Second.Number, 1, LockMode.Exclusive, Waits: true));
-        Assert.Equal([(Second, LockEventKind.Wanted), (Second, LockEventKind.Deadlock)], table.Events.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
+        Assert.Equal([(Second, LockEventKind.Wanted), (Second, LockEventKind.Deadlock)], table.PendingEvents.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
     }
 
     [Fact]
@@ -238,15 +238,15 @@ public sealed class ViewTests
         Acquire(table, First, "mail", 2);
         Acquire(table, Third, "orders");
         Acquire(table, Third, "mail", 2, LockMode.Null);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
         var next = Second with { Number = 5 };
         table.Apply(NextPosition(), next.Node, new LockOperation.Resume(next.Number, First));
-        Assert.Equal([(First, LockEventKind.Lost), (next, LockEventKind.Resumed)], table.Events.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
-        Assert.Equal([1UL, 2UL], table.LocksOf(next).Select(entry => entry.Request));
+        Assert.Equal([(First, LockEventKind.Lost), (next, LockEventKind.Resumed)], table.PendingEvents.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
+        Assert.Equal([1UL, 2UL], table.LocksOf(next).Select(entry => entry.RequestNumber));
 
         table.Apply(NextPosition(), First.Node, new LockOperation.Close(First.Number));   // the former daemon's final operation for this session
-        Assert.Equal(LockMode.Exclusive, table.Find(next, 1)?.Held);
-        table.Events.Clear();
+        Assert.Equal(LockMode.Exclusive, table.Find(next, 1)?.HeldMode);
+        table.PendingEvents.Clear();
         table.Apply(NextPosition(), next.Node, new LockOperation.Release(next.Number, 1));
         Assert.Equal([Third], TakeGrantedSessions(table));
     }
@@ -263,7 +263,7 @@ public sealed class ViewTests
         var next = Second with { Number = 5 };
         table.Apply(NextPosition(), next.Node, new LockOperation.Resume(next.Number, First));
         Assert.Empty(table.LocksOf(next));
-        Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.Held);   // held until the session's lease expires
+        Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.HeldMode);   // held until the session's lease expires
     }
 
     [Fact]
@@ -273,8 +273,8 @@ public sealed class ViewTests
         table.ProtocolVersion = 1;
         table.Apply(NextPosition(), First.Node, new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true, IsCached: true));
         foreach (var reader in (SessionId[])[Second, Third]) table.Apply(NextPosition(), reader.Node, new LockOperation.Acquire(reader.Number, 2, "orders", LockMode.ProtectedRead, Waits: false));
-        Assert.DoesNotContain(table.Events, static lockEvent => lockEvent.Kind == LockEventKind.Busy);
-        table.Events.Clear();
+        Assert.DoesNotContain(table.PendingEvents, static lockEvent => lockEvent.Kind == LockEventKind.Busy);
+        table.PendingEvents.Clear();
         table.Apply(NextPosition(), First.Node, new LockOperation.Release(First.Number, 1));
         Assert.Equal([Second, Third], TakeGrantedSessions(table));
     }
@@ -284,12 +284,12 @@ public sealed class ViewTests
     {
         var table = CreateTable();
         table.Apply(NextPosition(), First.Node, new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true));
-        table.Events.Clear();
+        table.PendingEvents.Clear();
 
         table.Apply(NextPosition(), Third.Node, new LockOperation.Revoke(First.Number, First.Node, First.Incarnation + 1));
-        Assert.Empty(table.Events);
+        Assert.Empty(table.PendingEvents);
         table.Apply(NextPosition(), Third.Node, new LockOperation.Revoke(First.Number, First.Node, First.Incarnation));
-        Assert.Equal(LockEventKind.Revoked, Assert.Single(table.Events).Kind);
+        Assert.Equal(LockEventKind.Revoked, Assert.Single(table.PendingEvents).Kind);
     }
 
     [Fact]
@@ -302,11 +302,11 @@ public sealed class ViewTests
         Acquire(First, 2, "b", firstRequestOfWorkUnit: 1);   // the request for this work unit's first lock was lost in a view change
         Acquire(Second, 1, "a", firstRequestOfWorkUnit: 0);
         Acquire(Second, 2, "b", firstRequestOfWorkUnit: 1);
-        table.Events.Clear();
+        table.PendingEvents.Clear();
 
         Acquire(First, 1, "a", firstRequestOfWorkUnit: 0);
 
-        Assert.Equal((First, 1UL, LockEventKind.Deadlock), (table.Events[0].Session, table.Events[0].Request, table.Events[0].Kind));
+        Assert.Equal((First, 1UL, LockEventKind.Deadlock), (table.PendingEvents[0].Session, table.PendingEvents[0].Request, table.PendingEvents[0].Kind));
     }
 
     [Fact]
@@ -315,13 +315,13 @@ public sealed class ViewTests
         var table = CreateTable();
         table.ProtocolVersion = 3;
         foreach (var one in new[] { First, Second }) table.Apply(NextPosition(), one.Node, new LockOperation.Acquire(one.Number, 1, "slots", LockMode.Exclusive, Waits: true, Slots: 2));
-        var highest = table.Events.Max(static lockEvent => lockEvent.Token);
+        var highest = table.PendingEvents.Max(static lockEvent => lockEvent.Token);
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1));
-        table.Events.Clear();
+        table.PendingEvents.Clear();
 
         table.Apply(NextPosition(), First.Node, new LockOperation.Convert(First.Number, 1, LockMode.Exclusive, Waits: true));
 
-        Assert.True(Assert.Single(table.Events).Token > highest);
+        Assert.True(Assert.Single(table.PendingEvents).Token > highest);
     }
 
     private static LockTable CreateTable()
@@ -346,8 +346,8 @@ public sealed class ViewTests
 
     private static List<SessionId> TakeGrantedSessions(LockTable table)
     {
-        var granted = table.Events.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted).Select(lockEvent => lockEvent.Session).ToList();
-        table.Events.Clear();
+        var granted = table.PendingEvents.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted).Select(lockEvent => lockEvent.Session).ToList();
+        table.PendingEvents.Clear();
         return granted;
     }
 }

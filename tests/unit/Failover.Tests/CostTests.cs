@@ -6,25 +6,25 @@ namespace Membership.Failover.Tests;
 /// <summary>Limits the work that one operation causes on each member while it holds up the token, at the maximum configuration size. The tests count steps instead of measuring time.</summary>
 public sealed class CostTests
 {
-    private const int Resources = 500;
-    private const int Members = 64;
+    private const int ResourceCount = 500;
+    private const int MemberCount = 64;
 
-    private static readonly string AllNodes = string.Join(',', Enumerable.Range(1, Members));
+    private static readonly string AllNodes = string.Join(',', Enumerable.Range(1, MemberCount));
 
-    public static TheoryData<string, Func<int, string>> Shapes => new()
+    public static TheoryData<string, Func<int, string>> ConstraintLayouts => new()
     {
         { "no constraints", static _ => "" },
         { "preferred nodes", static _ => $"prefer={AllNodes} failback=5s" },
-        { "few nodes", static i => $"only={(i % Members) + 1}" },
+        { "few nodes", static i => $"only={(i % MemberCount) + 1}" },
         { "one chain", static i => i == 0 ? "" : $"with=r{i - 1}" },
         { "one group", static i => i == 0 ? "" : "with=r0" },
     };
 
     [Theory]
-    [MemberData(nameof(Shapes))]
+    [MemberData(nameof(ConstraintLayouts))]
     public void Operation_on_a_maximum_size_cluster_takes_a_bounded_number_of_steps(string shape, Func<int, string> options)
     {
-        var table = CreateRunningTable(Resources, options);
+        var table = CreateRunningTable(ResourceCount, options);
 
         Assert.True(CountSteps(table) <= ResourceTable.StepsMax, $"{shape}: {CountSteps(table)} steps");
     }
@@ -32,10 +32,10 @@ public sealed class CostTests
     [Fact]
     public void Each_name_in_an_apart_or_after_constraint_adds_at_most_six_steps()
     {
-        const int names = Resources * (Resources - 1) / 2;
+        const int names = ResourceCount * (ResourceCount - 1) / 2;
         foreach (var relation in new[] { "apart", "after" })
         {
-            var table = CreateRunningTable(Resources, i => i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
+            var table = CreateRunningTable(ResourceCount, i => i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
             Assert.InRange(CountSteps(table), 0, ResourceTable.StepsMax + (6 * names));
         }
     }
@@ -50,9 +50,9 @@ public sealed class CostTests
     /// <summary>Creates a table in which every resource that can run is running.</summary>
     private static ResourceTable CreateRunningTable(int count, Func<int, string> options)
     {
-        var specs = SpecLine.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {options(i)}".TrimEnd())));
+        var specs = ResourceSpecParser.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {options(i)}".TrimEnd())));
         SortedDictionary<NodeId, MemberFacts> members = [];
-        for (ushort id = 1; id <= Members; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
+        for (ushort id = 1; id <= MemberCount; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
         var table = new ResourceTable();
         table.Know(SpecText.Digest(specs), specs);
         table.BeginView(new LogPosition(1, 0), members, [], isClear: true);

@@ -15,17 +15,17 @@ public sealed class DaemonRestartTests
         Assert.True(cluster[2].AnnounceRestart(GracePeriod));
         RestartNode2Daemon(cluster);
 
-        cluster.Run(8);
-        Assert.Equal("db@2 running", cluster.Resources);
+        cluster.RunForSeconds(8);
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
         Assert.Equal("it goes on on node 2, whose daemon is being started anew", cluster[1].Failover.State.Resources[0].Reason);
         Assert.False(cluster[1].Failover.State.Resources[0].NeedsOperator);
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(1);
+        cluster.RunForSeconds(1);
         cluster[2].SendKeeperReport();
-        cluster.Run(20);
+        cluster.RunForSeconds(20);
 
-        Assert.Equal("db@2 running", cluster.Resources);
-        Assert.Empty(cluster.Log);
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.KeeperActionLog);
     }
 
     [Theory]
@@ -37,11 +37,11 @@ public sealed class DaemonRestartTests
         Assert.True(cluster[2].AnnounceRestart(GracePeriod));
         RestartNode2Daemon(cluster);
 
-        cluster.Run(11.9);
-        Assert.Empty(cluster.Log);
-        cluster.Run(0.2);
+        cluster.RunForSeconds(11.9);
+        Assert.Empty(cluster.KeeperActionLog);
+        cluster.RunForSeconds(0.2);
 
-        Assert.Equal(expected, cluster.Resources);
+        Assert.Equal(expected, cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class DaemonRestartTests
         var cluster = CreateWithDbOnNode2("");
         cluster[2].RestartDaemon();
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(0.1);
+        cluster.RunForSeconds(0.1);
 
         Assert.False(cluster[2].AnnounceRestart(GracePeriod));   // its keeper still runs db but has not reported yet
     }
@@ -66,11 +66,11 @@ public sealed class DaemonRestartTests
         cluster[3].Start();
 
         cluster.FormViews([1, 3]);
-        cluster.Run(8);
-        Assert.Empty(cluster.Log);
-        cluster.Run(5);
+        cluster.RunForSeconds(8);
+        Assert.Empty(cluster.KeeperActionLog);
+        cluster.RunForSeconds(5);
 
-        Assert.Equal("db@1 running", cluster.Resources);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -80,15 +80,15 @@ public sealed class DaemonRestartTests
         cluster[1].HasHungDisk = cluster[3].HasHungDisk = true;
         Assert.False(cluster[2].AnnounceRestart(GracePeriod));
 
-        Assert.False(new Cluster(1, "db", protocolVersion: 0)[1].AnnounceRestart(GracePeriod));
+        Assert.False(new FailoverTestCluster(1, "db", protocolVersion: 0)[1].AnnounceRestart(GracePeriod));
     }
 
     [Fact]
     public void No_grace_period_is_granted_while_an_absent_node_can_be_quorate_alone()
     {
-        var pair = new Cluster(2, "db", quorateAloneCount: 2);
+        var pair = new FailoverTestCluster(2, "db", quorateAloneCount: 2);
         pair.FormViews([1], [2]);
-        pair.Run(2);
+        pair.RunForSeconds(2);
 
         Assert.False(pair[1].AnnounceRestart(GracePeriod));
     }
@@ -102,32 +102,32 @@ public sealed class DaemonRestartTests
         Assert.True(cluster[2].Failover.IsAwayKnown);
         RestartNode2Daemon(cluster);
 
-        cluster.Run(8);
+        cluster.RunForSeconds(8);
 
-        Assert.Empty(cluster.Log);
+        Assert.Empty(cluster.KeeperActionLog);
     }
 
     [Fact]
     public void Resource_on_hold_stays_on_a_leaving_node_while_the_others_move()
     {
-        var cluster = Cluster.CreateFormed(3, "db prefer=2; web prefer=2");
-        cluster.Act("db", ResourceAction.Hold);
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=2; web prefer=2");
+        cluster.ActOnResource("db", ResourceAction.Hold);
         cluster[2].Leave();
-        cluster.Run(0.1);
+        cluster.RunForSeconds(0.1);
         Assert.True(cluster[2].Failover.HasGivenBack);
         Assert.True(cluster[2].AnnounceRestart(null));
         RestartNode2Daemon(cluster);
-        cluster.Run(100);
-        Assert.Equal(["2 stops web", "1 starts web"], cluster.Log);
+        cluster.RunForSeconds(100);
+        Assert.Equal(["2 stops web", "1 starts web"], cluster.KeeperActionLog);
 
-        cluster.Act("db", ResourceAction.Release);
-        Assert.StartsWith("db blocked: it was on node 2, which is gone", cluster.Resources, StringComparison.Ordinal);
+        cluster.ActOnResource("db", ResourceAction.Release);
+        Assert.StartsWith("db blocked: it was on node 2, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
         cluster.FormViews([1, 2, 3]);
         cluster[2].SendKeeperReport();
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
-        Assert.StartsWith("db@2 running", cluster.Resources, StringComparison.Ordinal);
-        Assert.True(cluster[2].Holds("db"));
+        Assert.StartsWith("db@2 running", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.True(cluster[2].HoldsResource("db"));
     }
 
     [Fact]
@@ -138,56 +138,56 @@ public sealed class DaemonRestartTests
         RestartNode2Daemon(cluster);
         cluster[2].SendKeeperReport();
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(1);
+        cluster.RunForSeconds(1);
 
         cluster.FormViews([1, 3]);
-        cluster.Run(5);
+        cluster.RunForSeconds(5);
 
-        Assert.Equal("db@1 running", cluster.Resources);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Manually_moved_resource_stays_on_its_node_across_a_daemon_restart()
     {
-        var cluster = Cluster.CreateFormed(3, "web prefer=1 failback=always");
-        cluster.Act("web", ResourceAction.Move, 2);
-        cluster.Run(1);
-        cluster.Log.Clear();
+        var cluster = FailoverTestCluster.CreateFormed(3, "web prefer=1 failback=always");
+        cluster.ActOnResource("web", ResourceAction.Move, 2);
+        cluster.RunForSeconds(1);
+        cluster.KeeperActionLog.Clear();
         Assert.True(cluster[2].AnnounceRestart(GracePeriod));
         RestartNode2Daemon(cluster);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         cluster.FormViews([1, 2, 3]);
         cluster[2].SendKeeperReport();
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
-        Assert.Equal("web@2 running", cluster.Resources);
-        Assert.Empty(cluster.Log);
+        Assert.Equal("web@2 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.KeeperActionLog);
     }
 
     [Fact]
     public void Resource_restarts_if_its_settings_changed_while_the_daemon_was_down()
     {
-        var cluster = Cluster.CreateFormed(1, "web");
+        var cluster = FailoverTestCluster.CreateFormed(1, "web");
         Assert.True(cluster[1].AnnounceRestart(GracePeriod));
-        cluster[1].Resources = SpecLine.Parse("web type=systemd");
+        cluster[1].Resources = ResourceSpecParser.Parse("web type=systemd");
 
         cluster[1].RestartDaemon();
         cluster.FormViews([1]);
         cluster[1].SendKeeperReport();
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
-        Assert.Equal(["1 stops web", "1 starts web"], cluster.Log);
+        Assert.Equal(["1 stops web", "1 starts web"], cluster.KeeperActionLog);
     }
 
-    private static Cluster CreateWithDbOnNode2(string options)
+    private static FailoverTestCluster CreateWithDbOnNode2(string options)
     {
-        var cluster = Cluster.CreateFormed(3, $"db prefer=2{options}");
-        Assert.Equal("db@2 running", cluster.Resources);
+        var cluster = FailoverTestCluster.CreateFormed(3, $"db prefer=2{options}");
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
         return cluster;
     }
 
     /// <summary>Makes the daemon of node 2 leave the ring and restart, without rejoining yet.</summary>
-    private static void RestartNode2Daemon(Cluster cluster)
+    private static void RestartNode2Daemon(FailoverTestCluster cluster)
     {
         cluster[2].RestartDaemon();
         cluster.FormViews([1, 3]);
@@ -202,33 +202,33 @@ public sealed class DaemonRestartTests
         cluster[2].SendKeeperReport();
         cluster.InstallTransitionalViews([1, 2, 3]);
         cluster.InstallRegularViews();
-        cluster[1].Partition = cluster[3].Partition = [cluster[1], cluster[3]];   // nodes 1 and 3 receive node 2's keeper report, but node 2 receives nothing from them
+        cluster[1].PartitionMembers = cluster[3].PartitionMembers = [cluster[1], cluster[3]];   // nodes 1 and 3 receive node 2's keeper report, but node 2 receives nothing from them
         cluster.Settle();
-        Assert.Equal("db@2 running", cluster.Resources);
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
 
         cluster.FormViews([1, 3]);
-        cluster.Run(9);
-        Assert.Empty(cluster.Log);
-        cluster.Run(5);
+        cluster.RunForSeconds(9);
+        Assert.Empty(cluster.KeeperActionLog);
+        cluster.RunForSeconds(5);
 
-        Assert.Equal("db@1 running", cluster.Resources);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Keeper_lost_right_after_reporting_to_the_new_daemon_loses_its_extended_lease()
     {
-        var cluster = Cluster.CreateFormed(3, "db only=1,2 prefer=2");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db only=1,2 prefer=2");
         Assert.True(cluster[2].AnnounceRestart(TimeSpan.FromSeconds(12)));
         cluster[2].RestartDaemon();
         cluster[2].SendKeeperReport();
         cluster[2].Failover.OnKeeperLost();
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(0.5);
+        cluster.RunForSeconds(0.5);
 
         cluster[2].RestartDaemon();   // the keeper has not reported to this daemon
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(3);
+        cluster.RunForSeconds(3);
 
-        Assert.Equal("db@1 running", cluster.Resources);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
     }
 }

@@ -15,7 +15,7 @@ public sealed class DecisionLogTests : IFailoverEffects
 
     public DecisionLogTests()
     {
-        var resources = SpecLine.Parse("web; db prefer=1");
+        var resources = ResourceSpecParser.Parse("web; db prefer=1");
         _node = new FailoverNode(Self, resources);
         _table = new RecordedTable(_node, _log);
         _log.Read(resources);

@@ -9,7 +9,7 @@ namespace Membership.Failover.Tests;
 /// </summary>
 public sealed class EarlierReleaseCompatibilityTests
 {
-    private const int Nodes = 6;
+    private const int NodeCount = 6;
 
     [Theory]
     [InlineData(1)]
@@ -21,7 +21,7 @@ public sealed class EarlierReleaseCompatibilityTests
         for (var history = 0; history < 60; history++)
         {
             var (current, earlier) = (new ResourceTable(), new Earlier.ResourceTable());
-            ResourceSpec[][] sections = [RandomSection(random), RandomSection(random)];
+            ResourceSpec[][] sections = [RandomResourcesSection(random), RandomResourcesSection(random)];
             foreach (var section in sections)
             {
                 current.Know(SpecText.Digest(section), section);
@@ -85,7 +85,7 @@ public sealed class EarlierReleaseCompatibilityTests
     {
         SortedDictionary<NodeId, MemberFacts> members = [];
         var digest = SpecText.Digest(sections[random.Next(2)]);
-        foreach (var id in Enumerable.Range(1, Nodes).Where(id => id == 1 + (era % Nodes) || random.Next(3) > 0))
+        foreach (var id in Enumerable.Range(1, NodeCount).Where(id => id == 1 + (era % NodeCount) || random.Next(3) > 0))
         {
             var facts = new MemberFacts((ulong)random.Next(1, 3), (KeeperState)(random.Next(6) == 0 ? random.Next(3) : 2), random.Next(12) == 0, random.Next(12) == 0 ? SpecText.Digest(sections[0]) : digest);
             members[new NodeId((ushort)id)] = facts with { FailedProbes = random.Next(2) == 0 ? ["a"] : [] };
@@ -100,7 +100,7 @@ public sealed class EarlierReleaseCompatibilityTests
     }
 
     /// <summary>Generates a random resources section: either resources with all kinds of constraints on earlier ones, or a short colocation chain without other constraints.</summary>
-    private static ResourceSpec[] RandomSection(Random random)
+    private static ResourceSpec[] RandomResourcesSection(Random random)
     {
         if (random.Next(2) == 0)
         {
@@ -132,9 +132,9 @@ public sealed class EarlierReleaseCompatibilityTests
         return specs;
     }
 
-    private static List<NodeId> RandomNodes(Random random, int oneIn) => [.. Enumerable.Range(1, Nodes).Where(_ => random.Next(oneIn) == 0).OrderBy(_ => random.Next()).Select(static id => new NodeId((ushort)id))];
+    private static List<NodeId> RandomNodes(Random random, int oneIn) => [.. Enumerable.Range(1, NodeCount).Where(_ => random.Next(oneIn) == 0).OrderBy(_ => random.Next()).Select(static id => new NodeId((ushort)id))];
 
-    private static NodeId RandomNode(Random random) => new((ushort)random.Next(1, Nodes + 1));
+    private static NodeId RandomNode(Random random) => new((ushort)random.Next(1, NodeCount + 1));
 
     private static byte[] Serialize(Action<StateWriter> write)
     {

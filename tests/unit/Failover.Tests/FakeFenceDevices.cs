@@ -1,28 +1,28 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>The fake fence devices of a <see cref="Cluster"/>. They respond to fencing actions and record them. A fenced node leaves the views only when the test forms new ones.</summary>
-internal sealed class FakeFenceDevices(Cluster cluster)
+/// <summary>The fake fence devices of a <see cref="FailoverTestCluster"/>. They respond to fencing actions and record them. A fenced node leaves the views only when the test forms new ones.</summary>
+internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
 {
     /// <summary>The nodes that are powered off.</summary>
-    public SortedSet<int> PoweredOff { get; } = [];
+    public SortedSet<int> PoweredOffNodes { get; } = [];
 
     /// <summary>The nodes whose fence devices do not respond.</summary>
-    public HashSet<int> Unreachable { get; } = [];
+    public HashSet<int> NodesWithUnreachableDevices { get; } = [];
 
     /// <summary>The nodes whose fence devices report success without acting.</summary>
-    public HashSet<int> ReportingFalseSuccess { get; } = [];
+    public HashSet<int> NodesWithFalseSuccess { get; } = [];
 
     /// <summary>The nodes with a second fencing level that reports "on" before the level that cut their power has responded.</summary>
-    public HashSet<int> WithFasterLevelOn { get; } = [];
+    public HashSet<int> NodesWithEarlyOnReport { get; } = [];
 
     /// <summary>The nodes with a second fencing level that does not respond, so that a power-on is never confirmed by all devices.</summary>
-    public HashSet<int> WithDeadLevel { get; } = [];
+    public HashSet<int> NodesWithDeadFencingLevel { get; } = [];
 
     /// <summary>The members whose keeper accepts a command to power a node on or off but never responds.</summary>
     public HashSet<int> UnresponsiveExecutors { get; } = [];
 
     /// <summary>If true, the devices accept every action but respond to none before it times out.</summary>
-    public bool IsSlow { get; set; }
+    public bool AlwaysTimesOut { get; set; }
 
     /// <summary>The power-on and power-off commands, in order. Status queries are not recorded.</summary>
     public List<string> PowerCommands { get; } = [];
@@ -40,13 +40,13 @@ internal sealed class FakeFenceDevices(Cluster cluster)
     {
         var target = order.Node.Value;
         if (order.Deed == PowerDeed.Ask) StatusQueryCount++;
-        if (IsSlow || (order.Deed != PowerDeed.Ask && UnresponsiveExecutors.Contains(executor.Id.Value))) return null;
-        if (Unreachable.Contains(target)) return (PowerAnswer.Unknown, "no route to it");
+        if (AlwaysTimesOut || (order.Deed != PowerDeed.Ask && UnresponsiveExecutors.Contains(executor.Id.Value))) return null;
+        if (NodesWithUnreachableDevices.Contains(target)) return (PowerAnswer.Unknown, "no route to it");
         if (order.Deed != PowerDeed.Ask) PowerCommands.Add($"{executor.Id} switches {target} {(order.Deed == PowerDeed.SwitchOff ? "off" : "on")}");
-        if (order.Deed == PowerDeed.SwitchOff && !ReportingFalseSuccess.Contains(target) && PoweredOff.Add(target)) cluster[target].Partition = [];
-        if (order.Deed == PowerDeed.SwitchOn && PoweredOff.Remove(target)) cluster[target].Start();
-        if (order.Deed == PowerDeed.Ask && WithFasterLevelOn.Contains(target)) return (PowerAnswer.On, "the second level is on");
-        if (order.Deed == PowerDeed.SwitchOn && WithDeadLevel.Contains(target)) return (PowerAnswer.Unknown, "the second level is dead");
-        return PoweredOff.Contains(target) ? (PowerAnswer.Off, "it is off") : (PowerAnswer.On, "it is on");
+        if (order.Deed == PowerDeed.SwitchOff && !NodesWithFalseSuccess.Contains(target) && PoweredOffNodes.Add(target)) cluster[target].PartitionMembers = [];
+        if (order.Deed == PowerDeed.SwitchOn && PoweredOffNodes.Remove(target)) cluster[target].Start();
+        if (order.Deed == PowerDeed.Ask && NodesWithEarlyOnReport.Contains(target)) return (PowerAnswer.On, "the second level is on");
+        if (order.Deed == PowerDeed.SwitchOn && NodesWithDeadFencingLevel.Contains(target)) return (PowerAnswer.Unknown, "the second level is dead");
+        return PoweredOffNodes.Contains(target) ? (PowerAnswer.Off, "it is off") : (PowerAnswer.On, "it is on");
     }
 }

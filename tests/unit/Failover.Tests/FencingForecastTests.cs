@@ -13,7 +13,7 @@ public sealed class FencingForecastTests
         var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);
         Assert.Equal([new LostService("db", NeedsOperator: false) { NeedsUntestedFencing = true }], ServicesLostWithNode1(cluster));
 
-        cluster.Run(30);
+        cluster.RunForSeconds(30);
         Assert.Empty(ServicesLostWithNode1(cluster));
     }
 
@@ -21,9 +21,9 @@ public sealed class FencingForecastTests
     public void Failed_device_query_outweighs_a_member_that_has_not_queried_yet()
     {
         var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);
-        cluster.Devices.Unreachable.Add(1);
+        cluster.FenceDevices.NodesWithUnreachableDevices.Add(1);
 
-        cluster.Run(20);
+        cluster.RunForSeconds(20);
 
         var capabilities = cluster[2].Failover.State.Machines.Single(static machine => machine.Node == First).Means;
         Assert.Equal([false, true], capabilities.Select(static member => member.Value.WasAsked).Order());
@@ -34,7 +34,7 @@ public sealed class FencingForecastTests
     public void Resources_that_depend_on_an_exclusive_one_also_wait_for_fencing()
     {
         var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive prefer=1; app with=db; log after=app prefer=1; web prefer=1");
-        cluster.Run(30);
+        cluster.RunForSeconds(30);
 
         var fencing = Assert.Single(ForecastFencing(cluster, lost: 1));
 
@@ -48,15 +48,15 @@ public sealed class FencingForecastTests
     public void Forecast_reports_the_fencing_turn_of_the_survivor_in_a_two_node_cluster(int owner, int turn)
     {
         var cluster = FencingTests.CreateWithFenceDevices(2, $"db exclusive prefer={owner}", quorateAloneCount: 2);
-        cluster.Run(30);
+        cluster.RunForSeconds(30);
 
         Assert.Equal(turn, Assert.Single(ForecastFencing(cluster, owner)).Turn);
     }
 
-    private static IReadOnlyList<LostService> ServicesLostWithNode1(Cluster cluster) =>
+    private static IReadOnlyList<LostService> ServicesLostWithNode1(FailoverTestCluster cluster) =>
         cluster[2].Failover.Forecast!.Without([First], cluster.CreateQuorumState(cluster[2], cluster[2].View));
 
-    private static IReadOnlyList<FencingForecast> ForecastFencing(Cluster cluster, int lost)
+    private static IReadOnlyList<FencingForecast> ForecastFencing(FailoverTestCluster cluster, int lost)
     {
         var others = cluster.Nodes.FindAll(machine => machine != cluster[lost]);
         var quorumState = cluster.CreateQuorumState(others[0], others[0].View);

@@ -16,13 +16,13 @@ public sealed class ForecastTests
     {
         for (var lost = 1; lost <= 3; lost++)
         {
-            var cluster = Cluster.CreateFormed(3, resources);
+            var cluster = FailoverTestCluster.CreateFormed(3, resources);
             var served = RunningResources(cluster);
             int[] others = [.. new[] { 1, 2, 3 }.Except([lost])];
             var forecast = cluster[others[0]].Failover.Forecast!.Without([new NodeId((ushort)lost)], cluster.CreateQuorumState(cluster[1], cluster[1].View));   // not null: there are resources
 
             cluster.FormViews(others);
-            cluster.Run(30);
+            cluster.RunForSeconds(30);
 
             Assert.Equal(served.Except(RunningResources(cluster)), forecast.Select(static service => service.Name));
             Assert.Equal(cluster[others[0]].Failover.State.Resources.Where(static resource => resource.LostWith is not null).Select(static resource => resource.Spec.Name), forecast.Where(static service => service.NeedsOperator).Select(static service => service.Name));
@@ -47,7 +47,7 @@ public sealed class ForecastTests
     {
         for (var seed = 1; seed <= 50; seed++)
         {
-            var cluster = Cluster.CreateFormed(4, Resources);
+            var cluster = FailoverTestCluster.CreateFormed(4, Resources);
             var random = new Random(seed);
             for (var step = 0; step < 10; step++)
             {
@@ -61,22 +61,22 @@ public sealed class ForecastTests
                     _ => [new Operation.Act(name, (ResourceAction)random.Next(1, 7), node)],
                 };
                 var file = random.Next(4) == 0 ? Files[random.Next(Files.Length)] : null;
-                var forecast = cluster.Nodes.First(static machine => machine.Partition.Length > 0).Failover.Forecast!;   // not null: there are resources
-                var before = cluster.Resources;
-                var predicted = forecast.After([.. members.Select(static id => new NodeId((ushort)id))], QuorumStateFor(cluster, members), commands, file is null ? null : SpecLine.Parse(file)).State.Resources;
+                var forecast = cluster.Nodes.First(static machine => machine.PartitionMembers.Length > 0).Failover.Forecast!;   // not null: there are resources
+                var before = cluster.ResourceStatesText;
+                var predicted = forecast.After([.. members.Select(static id => new NodeId((ushort)id))], QuorumStateFor(cluster, members), commands, file is null ? null : ResourceSpecParser.Parse(file)).State.Resources;
 
-                foreach (var id in members.Where(id => cluster[id].Partition.Length == 0)) cluster[id].Start();
+                foreach (var id in members.Where(id => cluster[id].PartitionMembers.Length == 0)) cluster[id].Start();
                 cluster.FormViews(members);
-                cluster.Run(10);
+                cluster.RunForSeconds(10);
                 if (file is not null)
                 {
-                    foreach (var machine in cluster.Nodes) machine.Resources = SpecLine.Parse(file);
+                    foreach (var machine in cluster.Nodes) machine.Resources = ResourceSpecParser.Parse(file);
                     foreach (var id in members) cluster[id].ReloadResources(file);
-                    cluster.Run(10);
+                    cluster.RunForSeconds(10);
                 }
 
-                foreach (var command in commands) cluster.Operate(command);
-                cluster.Run(10);
+                foreach (var command in commands) cluster.SubmitOperatorCommand(command);
+                cluster.RunForSeconds(10);
 
                 var actual = cluster[members[0]].Failover.State.Resources;
                 Assert.True(predicted.Select(FormatStatus).SequenceEqual(actual.Select(FormatStatus)), $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', commands.AsEnumerable())}: predicted {string.Join("; ", predicted.Select(static each => $"{FormatStatus(each)} ({each.Reason})"))}, found {string.Join("; ", actual.Select(FormatStatus))}");
@@ -86,7 +86,7 @@ public sealed class ForecastTests
 
     private static string FormatStatus(ResourceStatus resource) => $"{resource.Spec.Name}@{resource.Owner} {resource.State}";
 
-    private static QuorumState QuorumStateFor(Cluster cluster, int[] members)
+    private static QuorumState QuorumStateFor(FailoverTestCluster cluster, int[] members)
     {
         var now = cluster.CreateQuorumState(cluster[1], cluster[1].View);
         return now with { IsQuorate = true, Votes = (ulong)members.Length, Members = [.. now.Members.Select(member => member with { IsPresent = members.Contains(member.Node.Value) })] };
@@ -95,14 +95,14 @@ public sealed class ForecastTests
     [Fact]
     public void Forecast_does_not_change_the_resource_table()
     {
-        var cluster = Cluster.CreateFormed(3, "db prefer=3 exclusive; web prefer=3");
-        var before = cluster.Resources;
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=3 exclusive; web prefer=3");
+        var before = cluster.ResourceStatesText;
 
         _ = cluster[1].Failover.Forecast!.Without([new NodeId(3)], cluster.CreateQuorumState(cluster[1], cluster[1].View));   // not null: there are resources
 
-        Assert.Equal(before, cluster.Resources);
+        Assert.Equal(before, cluster.ResourceStatesText);
     }
 
-    private static string[] RunningResources(Cluster cluster) =>
-        [.. cluster.Nodes.First(static machine => machine.Partition.Length > 0).Failover.State.Resources.Where(static resource => resource.State == ResourceState.Running).Select(static resource => resource.Spec.Name)];
+    private static string[] RunningResources(FailoverTestCluster cluster) =>
+        [.. cluster.Nodes.First(static machine => machine.PartitionMembers.Length > 0).Failover.State.Resources.Where(static resource => resource.State == ResourceState.Running).Select(static resource => resource.Spec.Name)];
 }

@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover.Tests;
 
 /// <summary>A minimal replicated table for tests: a list of text notes in the order in which they were applied.</summary>
-internal sealed class NoteTable : ISmallTable
+internal sealed class NoteTable : IInlineReplicatedTable
 {
     private string[] _notes = [];
     private uint _protocolVersion;
@@ -36,9 +36,9 @@ internal sealed class NoteTable : ISmallTable
     {
     }
 
-    public void Write(StateWriter writer) => writer.Texts(_notes);
+    public void Write(StateWriter writer) => writer.WriteStrings(_notes);
 
-    public void Read(ref StateReader reader) => _notes = reader.Texts();
+    public void Read(ref StateReader reader) => _notes = reader.ReadStrings();
 
     public void WriteDurable(StateWriter writer) => Write(writer);
 

@@ -10,63 +10,63 @@ public sealed class PowerStatusTests
     public void Fence_device_that_reported_a_live_member_as_off_is_not_trusted_in_a_partition()
     {
         var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);
-        cluster.Devices.PoweredOff.Add(1);   // misconfigured: the device controls a different host
-        cluster.Run(60);
+        cluster.FenceDevices.PoweredOffNodes.Add(1);   // misconfigured: the device controls a different host
+        cluster.RunForSeconds(60);
         var capability = cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
         Assert.False(capability.Answers);
         Assert.Contains("it is off, and that machine is here", capability.Reason, StringComparison.Ordinal);
 
         cluster.FormViews([1], [2]);
-        cluster.Run(10);
-        Assert.True(cluster[1].Holds("db"));
-        Assert.False(cluster[2].Holds("db"));
+        cluster.RunForSeconds(10);
+        Assert.True(cluster[1].HoldsResource("db"));
+        Assert.False(cluster[2].HoldsResource("db"));
     }
 
     [Fact]
     public void Device_status_from_an_operator_query_counts_like_the_nodes_own_query()
     {
         var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);
-        cluster.Devices.PoweredOff.Add(1);
+        cluster.FenceDevices.PoweredOffNodes.Add(1);
         cluster[2].ReportPowerStatus(1, PowerAnswer.Off);
-        cluster.Run(17);
+        cluster.RunForSeconds(17);
         Assert.False(GetFenceCapability(cluster).Answers);
 
-        cluster.Devices.PoweredOff.Clear();
+        cluster.FenceDevices.PoweredOffNodes.Clear();
         cluster[2].ReportPowerStatus(1, PowerAnswer.On);
-        cluster.Run(1);
+        cluster.RunForSeconds(1);
         Assert.True(GetFenceCapability(cluster).Answers);
 
-        static PowerMeans GetFenceCapability(Cluster cluster) => cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
+        static PowerMeans GetFenceCapability(FailoverTestCluster cluster) => cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
     }
 
     [Fact]
     public void Node_that_loses_power_during_a_status_query_counts_as_off_without_fencing()
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
-        cluster.Devices.PoweredOff.Add(1);
+        cluster.FenceDevices.PoweredOffNodes.Add(1);
         cluster[2].ReportPowerStatus(1, PowerAnswer.Off);   // node 1 is still in the view
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         cluster.FormViews([2, 3]);
-        cluster.Run(30);
+        cluster.RunForSeconds(30);
 
-        Assert.Equal("db@2 running", cluster.Resources);
-        Assert.Empty(cluster.Devices.PowerCommands);
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
     }
 
     [Fact]
     public void Reload_during_a_partition_does_not_shift_the_fencing_turns()
     {
         var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);
-        cluster.Devices.Unreachable.UnionWith([1, 2]);
+        cluster.FenceDevices.NodesWithUnreachableDevices.UnionWith([1, 2]);
         cluster.FormViews([1], [2]);
-        cluster.Run(24);
+        cluster.RunForSeconds(24);
         cluster[1].LoadFencingPlan(new PowerPlan([new PowerTarget(new NodeId(2), TimeSpan.FromSeconds(11), true)], TimeSpan.FromSeconds(30), false));
-        cluster.Devices.Unreachable.Clear();
-        cluster.Run(8);
-        Assert.Empty(cluster.Devices.PowerCommands);
+        cluster.FenceDevices.NodesWithUnreachableDevices.Clear();
+        cluster.RunForSeconds(8);
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
 
-        cluster.Run(8);
-        Assert.Equal(["1 switches 2 off"], cluster.Devices.PowerCommands);
+        cluster.RunForSeconds(8);
+        Assert.Equal(["1 switches 2 off"], cluster.FenceDevices.PowerCommands);
     }
 
     [Fact]
@@ -74,47 +74,47 @@ public sealed class PowerStatusTests
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
         cluster.FormViews([2, 3]);
-        cluster.Run(2);
-        Assert.Empty(cluster.Devices.PoweredOff);   // node 1 has been powered on again
-        cluster.Operate(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.RunForSeconds(2);
+        Assert.Empty(cluster.FenceDevices.PoweredOffNodes);   // node 1 has been powered on again
+        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
         Assert.False(cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).IsStarting);
 
-        cluster.Run(60);
-        Assert.Contains(1, cluster.Devices.PoweredOff);
+        cluster.RunForSeconds(60);
+        Assert.Contains(1, cluster.FenceDevices.PoweredOffNodes);
     }
 
     [Fact]
     public void Protocol_version_2_does_not_fence_an_absent_node_again_to_match_older_members()
     {
-        var cluster = new Cluster(3, ExclusiveDb, protocolVersion: 2);
-        cluster.Devices.Configure();
+        var cluster = new FailoverTestCluster(3, ExclusiveDb, protocolVersion: 2);
+        cluster.FenceDevices.Configure();
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         cluster.FormViews([2, 3]);
-        cluster.Run(2);
-        cluster.Operate(new Operation.SwitchPower(new NodeId(1), false));
-        cluster.Run(60);
+        cluster.RunForSeconds(2);
+        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.RunForSeconds(60);
 
         Assert.True(cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).IsStarting);
-        Assert.Empty(cluster.Devices.PoweredOff);
+        Assert.Empty(cluster.FenceDevices.PoweredOffNodes);
     }
 
     [Fact]
     public void Node_that_shuts_down_cleanly_after_a_failed_fencing_is_not_powered_on()
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
-        cluster.Devices.ReportingFalseSuccess.Add(1);
+        cluster.FenceDevices.NodesWithFalseSuccess.Add(1);
         cluster.FormViews([2, 3]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(60);
-        Assert.Equal(["2 switches 1 off"], cluster.Devices.PowerCommands);
+        cluster.RunForSeconds(60);
+        Assert.Equal(["2 switches 1 off"], cluster.FenceDevices.PowerCommands);
 
         cluster[1].Leave();
-        cluster.Run(1);
-        cluster.Devices.PoweredOff.Add(1);
+        cluster.RunForSeconds(1);
+        cluster.FenceDevices.PoweredOffNodes.Add(1);
         cluster.FormViews([2, 3]);
-        cluster.Run(60);
-        Assert.Contains(1, cluster.Devices.PoweredOff);
+        cluster.RunForSeconds(60);
+        Assert.Contains(1, cluster.FenceDevices.PoweredOffNodes);
     }
 }

@@ -8,7 +8,7 @@ public sealed class ProtocolUpgradeTests
     [Fact]
     public void Operations_pending_during_a_protocol_upgrade_are_re_encoded_and_applied_once()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster[1].SubmitNote("first");
         cluster.Settle();
         cluster[1].SubmitNote("a");
@@ -26,7 +26,7 @@ public sealed class ProtocolUpgradeTests
     [Fact]
     public void No_view_becomes_primary_while_another_partition_may_use_a_newer_protocol_version()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster.QuorumStateOverride = static state => state with { IsProtocolUpgradePending = true };
 
         cluster.FormViews([1, 2], [3]);
@@ -43,21 +43,21 @@ public sealed class ProtocolUpgradeTests
     [Fact]
     public void Tables_do_not_wait_for_a_member_that_lacks_the_active_protocol_version()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster[3].Start();
         cluster.QuorumStateOverride = static state => state with { ProtocolVersion = 1, IsSynchronizing = true };
         cluster.InstallTransitionalViews([1, 2, 3]);
         cluster.InstallRegularViews();
-        cluster[3].Partition = [];   // an older version ignores these messages and sends none
+        cluster[3].PartitionMembers = [];   // an older version ignores these messages and sends none
         cluster[1].SubmitNote("a");
         cluster.Settle();
-        Assert.Equal([new NodeId(3)], cluster[1].Replication.AwaitedMembers);
+        Assert.Equal([new NodeId(3)], cluster[1].Replication.MembersYetToReport);
 
-        cluster.QuorumStateOverride = static state => state with { ProtocolVersion = 1, Outdated = [new NodeId(3)] };
+        cluster.QuorumStateOverride = static state => state with { ProtocolVersion = 1, OutdatedMembers = [new NodeId(3)] };
         cluster.DeliverQuorumState();
         cluster.Settle();
 
         Assert.Equal(("a*", "a*"), (cluster[1].Notes.Text, cluster[2].Notes.Text));
-        Assert.Empty(cluster[1].Replication.AwaitedMembers);
+        Assert.Empty(cluster[1].Replication.MembersYetToReport);
     }
 }

@@ -11,7 +11,7 @@ public sealed class RandomEventOrderTests
     {
         for (var seed = 1; seed <= 100; seed++)
         {
-            var cluster = Cluster.CreateFormed(4, Resources);
+            var cluster = FailoverTestCluster.CreateFormed(4, Resources);
             var random = new Random(seed);
             List<string> steps = [];
             try
@@ -22,12 +22,12 @@ public sealed class RandomEventOrderTests
             }
             catch (Exception exception)
             {
-                throw new InvalidOperationException($"seed {seed}: {string.Join(", ", steps)}: {cluster.Resources}", exception);
+                throw new InvalidOperationException($"seed {seed}: {string.Join(", ", steps)}: {cluster.ResourceStatesText}", exception);
             }
         }
     }
 
-    private static void ApplyRandomEvent(Cluster cluster, Random random, List<string> steps)
+    private static void ApplyRandomEvent(FailoverTestCluster cluster, Random random, List<string> steps)
     {
         var (kind, node, name, action) = (random.Next(8), random.Next(1, 5), Names[random.Next(Names.Length)], (ResourceAction)random.Next(1, 7));
         int[] others = [.. Enumerable.Range(1, 4).Where(id => id != node)];
@@ -40,27 +40,27 @@ public sealed class RandomEventOrderTests
                 cluster[node].Start();
                 cluster.FormViews([1, 2, 3, 4]);
                 break;
-            case 3: cluster.Standby(node, random.Next(2) == 0); break;
-            case 4: cluster.Act(name, action, node); break;
+            case 3: cluster.SetStandby(node, random.Next(2) == 0); break;
+            case 4: cluster.ActOnResource(name, action, node); break;
             case 5:
-                if (!cluster[node].Broken.Remove(name)) cluster[node].Broken.Add(name);
+                if (!cluster[node].FailingResources.Remove(name)) cluster[node].FailingResources.Add(name);
                 break;
             case 6: cluster.FormViews([1, 2, 3, 4]); break;
-            default: cluster.Run(random.NextDouble() * 2); break;
+            default: cluster.RunForSeconds(random.NextDouble() * 2); break;
         }
     }
 
     /// <summary>Brings the cluster to rest: all nodes rejoin, all resources are repaired and all operator commands are undone.</summary>
-    private static void BringToRest(Cluster cluster)
+    private static void BringToRest(FailoverTestCluster cluster)
     {
-        foreach (var testNode in cluster.Nodes) testNode.Broken.Clear();
+        foreach (var testNode in cluster.Nodes) testNode.FailingResources.Clear();
         cluster.FormViews([1, 2, 3, 4]);
-        for (var node = 1; node <= 4; node++) cluster.Standby(node, isOn: false);
+        for (var node = 1; node <= 4; node++) cluster.SetStandby(node, isOn: false);
         foreach (var name in Names)
         {
-            foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move }) cluster.Act(name, action);
+            foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move }) cluster.ActOnResource(name, action);
         }
 
-        cluster.Run(5);
+        cluster.RunForSeconds(5);
     }
 }

@@ -8,20 +8,20 @@ public sealed class RecordedBytesTests
     [Fact]
     public void Version_0_resource_messages_and_disk_records_match_the_recorded_bytes()
     {
-        var cluster = Cluster.CreateFormed(3, "db prefer=2,1 exclusive; web with=db failback=10s; ip both; big probes=a,b restarts=2", protocolVersion: 0);
-        cluster[1].Broken.Add("web");
-        cluster.Act("db", ResourceAction.Move, 3);
-        cluster.Standby(1);
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=2,1 exclusive; web with=db failback=10s; ip both; big probes=a,b restarts=2", protocolVersion: 0);
+        cluster[1].FailingResources.Add("web");
+        cluster.ActOnResource("db", ResourceAction.Move, 3);
+        cluster.SetStandby(1);
         cluster.FormViews([1, 2], [3]);
-        cluster.Run(4);
+        cluster.RunForSeconds(4);
         cluster[1].FailProbes("a");
-        cluster.Act("web", ResourceAction.Hold);
+        cluster.ActOnResource("web", ResourceAction.Hold);
         cluster[3].SubmitNote("late");
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(4);
-        cluster.Standby(1, isOn: false);
+        cluster.RunForSeconds(4);
+        cluster.SetStandby(1, isOn: false);
         cluster[2].ReloadResources("db prefer=2,1 exclusive");
 
-        Recorded.AreEqual(cluster.RecordedBytes);
+        GoldenFile.AssertMatches(cluster.RecordedBytes);
     }
 }

@@ -3,12 +3,12 @@ namespace Membership.Failover.Tests;
 /// <summary>Tests a replicated table across view changes, and the wait until the leases of all nodes outside a view have expired.</summary>
 public sealed class ReplicationTests
 {
-    private static readonly double LeaseWaitSeconds = Cluster.Lease.TotalSeconds * 6 / 5;
+    private static readonly double LeaseWaitSeconds = FailoverTestCluster.LeaseDuration.TotalSeconds * 6 / 5;
 
     [Fact]
     public void All_nodes_apply_operations_in_the_same_order()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
 
         foreach (var node in cluster.Nodes)
         {
@@ -25,11 +25,11 @@ public sealed class ReplicationTests
     [Fact]
     public void Operation_submitted_without_quorum_is_applied_once_when_quorum_returns()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster.FormViews([1], [2, 3]);
 
         cluster[1].SubmitNote("late");
-        cluster.Run(5);
+        cluster.RunForSeconds(5);
         AssertNotes(cluster, "");
         Assert.Empty(cluster[1].CompletedOperations);
         cluster.FormViews([1, 2, 3]);
@@ -42,7 +42,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Operation_from_a_transitional_view_is_applied_once_if_only_its_sender_saw_it()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster[2].SubmitNote("first");
         cluster.Settle();
 
@@ -63,7 +63,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Operation_from_a_transitional_view_is_applied_once_if_all_members_saw_it()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
 
         cluster[1].SubmitNote("last");
         cluster.InstallTransitionalViews([1, 2, 3]);
@@ -78,7 +78,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Newest_table_wins_when_partitions_merge()
     {
-        var cluster = Cluster.CreateFormed(5, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(5, protocolVersion: 0);
         cluster[1].SubmitNote("all");
         cluster.Settle();
         cluster.FormViews([1, 2], [3, 4, 5]);
@@ -98,7 +98,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Restarted_node_adopts_the_table_of_the_other_nodes()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster[1].SubmitNote("kept");
         cluster.Settle();
 
@@ -118,9 +118,9 @@ public sealed class ReplicationTests
         cluster.RunWithoutToken(0.5);
 
         cluster.FormViews([1, 2]);
-        cluster.Run(LeaseWaitSeconds - 0.5 - 0.01);
+        cluster.RunForSeconds(LeaseWaitSeconds - 0.5 - 0.01);
         Assert.False(cluster[1].Replication.EarlierLeasesExpired);
-        cluster.Run(0.01);
+        cluster.RunForSeconds(0.01);
 
         Assert.True(cluster[1].Replication.EarlierLeasesExpired);
         Assert.True(cluster[2].Replication.EarlierLeasesExpired);
@@ -131,13 +131,13 @@ public sealed class ReplicationTests
     {
         var cluster = CreateWithTableInUse(3);
         cluster.FormViews([2, 3]);
-        cluster.Run(0.5);
+        cluster.RunForSeconds(0.5);
 
         // Node 3's lease may last for one more lease duration. Of the new members, only node 2 has handled a token that recently.
         cluster.FormViews([1, 2]);
-        cluster.Run(LeaseWaitSeconds - 0.01);
+        cluster.RunForSeconds(LeaseWaitSeconds - 0.01);
         Assert.False(cluster[1].Replication.EarlierLeasesExpired);
-        cluster.Run(0.01);
+        cluster.RunForSeconds(0.01);
 
         Assert.True(cluster[1].Replication.EarlierLeasesExpired);
     }
@@ -147,7 +147,7 @@ public sealed class ReplicationTests
     {
         var cluster = CreateWithTableInUse(3);
         cluster.FormViews([1, 2]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         Assert.True(cluster[1].Replication.EarlierLeasesExpired);
 
         cluster[3].Start();
@@ -161,12 +161,12 @@ public sealed class ReplicationTests
     {
         var cluster = CreateWithTableInUse(3);
         cluster.FormViews([1, 2]);
-        cluster.Run(1);
+        cluster.RunForSeconds(1);
 
         cluster[3].Start();
         cluster.FormViews([1, 2, 3]);
         Assert.False(cluster[3].Replication.EarlierLeasesExpired);
-        cluster.Run(LeaseWaitSeconds - 1);
+        cluster.RunForSeconds(LeaseWaitSeconds - 1);
 
         Assert.All(cluster.Nodes, node => Assert.True(node.Replication.EarlierLeasesExpired));
     }
@@ -180,7 +180,7 @@ public sealed class ReplicationTests
         cluster.FormViews([1, 2, 3]);
 
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(10);
+        cluster.RunForSeconds(10);
 
         Assert.All(cluster.Nodes, node => Assert.True(node.Replication.EarlierLeasesExpired));
     }
@@ -193,7 +193,7 @@ public sealed class ReplicationTests
         cluster.FormViews([1, 2, 3, 4]);
 
         Assert.False(cluster[1].Replication.EarlierLeasesExpired);
-        cluster.Run(LeaseWaitSeconds - 0.01);
+        cluster.RunForSeconds(LeaseWaitSeconds - 0.01);
         Assert.False(cluster[1].Replication.EarlierLeasesExpired);
     }
 
@@ -202,12 +202,12 @@ public sealed class ReplicationTests
     {
         var cluster = CreateWithTableInUse(4);
         cluster.FormViews([1, 2], [3, 4]);
-        cluster.Run(10);
+        cluster.RunForSeconds(10);
 
         cluster.SetQuorumState(1, isQuorate: true);
-        cluster.Run(LeaseWaitSeconds - 0.01);
+        cluster.RunForSeconds(LeaseWaitSeconds - 0.01);
         Assert.Equal((true, false), (cluster[1].Replication.IsPrimary, cluster[1].Replication.EarlierLeasesExpired));
-        cluster.Run(0.01);
+        cluster.RunForSeconds(0.01);
 
         Assert.True(cluster[1].Replication.EarlierLeasesExpired);
     }
@@ -217,10 +217,10 @@ public sealed class ReplicationTests
     {
         var cluster = CreateWithTableInUse(3);
         var until = cluster[1].Replication.LeaseExpiresAt;
-        Assert.Equal(Cluster.Lease - TimeSpan.FromMilliseconds(10), until - cluster.Now);
+        Assert.Equal(FailoverTestCluster.LeaseDuration - TimeSpan.FromMilliseconds(10), until - cluster.Now);
 
         cluster.FormViews([1], [2, 3]);
-        cluster.Run(1);
+        cluster.RunForSeconds(1);
 
         Assert.Equal(until, cluster[1].Replication.LeaseExpiresAt);
         Assert.True(cluster[2].Replication.LeaseExpiresAt > until);
@@ -229,25 +229,25 @@ public sealed class ReplicationTests
     [Fact]
     public void No_messages_are_sent_while_no_table_is_in_use()
     {
-        var cluster = Cluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
         cluster.FormViews([1, 2]);
-        cluster.Run(5);
+        cluster.RunForSeconds(5);
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(5);
+        cluster.RunForSeconds(5);
 
         Assert.Equal(0, cluster.MessageCount);
         Assert.All(cluster.Nodes, node => Assert.Equal(default, node.Replication.Position));
     }
 
     /// <summary>Creates a cluster at rest whose table is not empty.</summary>
-    private static Cluster CreateWithTableInUse(int nodes)
+    private static FailoverTestCluster CreateWithTableInUse(int nodes)
     {
-        var cluster = Cluster.CreateFormed(nodes);
+        var cluster = FailoverTestCluster.CreateFormed(nodes);
         cluster[1].SubmitNote("used");
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         Assert.All(cluster.Nodes, node => Assert.True(node.Replication.EarlierLeasesExpired));
         return cluster;
     }
 
-    private static void AssertNotes(Cluster cluster, string expected) => Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Notes.Text));
+    private static void AssertNotes(FailoverTestCluster cluster, string expected) => Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Notes.Text));
 }

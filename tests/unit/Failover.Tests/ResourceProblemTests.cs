@@ -10,101 +10,101 @@ public sealed class ResourceProblemTests
     [InlineData(Trouble.Stuck, "stopping", "it does not end, and starts nowhere else meanwhile: its status hangs", true)]
     public void Resource_problem_is_reported_in_every_view_until_the_resource_recovers(Trouble trouble, string state, string reason, bool needsOperator)
     {
-        var cluster = Cluster.CreateFormed(3, "db prefer=1");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1");
 
         cluster[1].ReportTrouble("db", trouble, "its status hangs");
-        cluster.Run(0.1);
-        Assert.Equal($"db@1 {state}", cluster.Resources);
+        cluster.RunForSeconds(0.1);
+        Assert.Equal($"db@1 {state}", cluster.ResourceStatesText);
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(0.1);
+        cluster.RunForSeconds(0.1);
 
         var status = cluster[3].Failover.State.Resources[0];
-        Assert.Equal(($"db@1 {state}", reason, needsOperator), (cluster.Resources, status.Reason, status.NeedsOperator));
-        cluster[1].Recover("db");
-        cluster.Run(0.1);
-        Assert.Equal("db@1 running", cluster.Resources);
-        Assert.Empty(cluster.Log);   // no resource was started or stopped
+        Assert.Equal(($"db@1 {state}", reason, needsOperator), (cluster.ResourceStatesText, status.Reason, status.NeedsOperator));
+        cluster[1].ReportResourceRecovered("db");
+        cluster.RunForSeconds(0.1);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.KeeperActionLog);   // no resource was started or stopped
     }
 
     [Fact]
     public void Resources_become_unknown_if_the_keeper_is_unresponsive_but_not_if_it_shuts_down()
     {
-        var cluster = Cluster.CreateFormed(3, "db prefer=1; web prefer=2");
-        cluster[2].SlowToStop.Add("web");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1; web prefer=2");
+        cluster[2].ResourcesThatIgnoreStop.Add("web");
 
         cluster[1].TimeOutKeeper();
         cluster[2].StopKeeper();
-        cluster.Run(0.1);
+        cluster.RunForSeconds(0.1);
 
-        Assert.Equal("db@1 unknown; web@2 stopping", cluster.Resources);
+        Assert.Equal("db@1 unknown; web@2 stopping", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Resource_that_failed_everywhere_is_retried_with_backoff_and_at_once_after_a_repair()
     {
-        var cluster = Cluster.CreateFormed(2, "ip restarts=0");
-        cluster[2].Broken.Add("ip");
-        cluster[1].Fail("ip");
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip restarts=0");
+        cluster[2].FailingResources.Add("ip");
+        cluster[1].FailResource("ip");
         List<int> retryTimes = [];
         for (var second = 1; second <= 200; second++)
         {
-            cluster.Log.Clear();
-            cluster.Run(1);
-            if (cluster.Log.Count > 0 && second > 1) retryTimes.Add(second - 1);
+            cluster.KeeperActionLog.Clear();
+            cluster.RunForSeconds(1);
+            if (cluster.KeeperActionLog.Count > 0 && second > 1) retryTimes.Add(second - 1);
         }
 
         Assert.Equal([2, 6, 14, 30, 62, 122, 182], retryTimes);
 
-        cluster[2].Repair("ip");
-        cluster.Run(0.1);
+        cluster[2].RepairResource("ip");
+        cluster.RunForSeconds(0.1);
 
-        Assert.Equal("ip@2 running", cluster.Resources);
+        Assert.Equal("ip@2 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Failed_resource_is_retried_on_the_same_node_while_the_other_is_in_standby()
     {
-        var cluster = Cluster.CreateFormed(2, "ip restarts=0 prefer=1");
-        cluster.Standby(2);
-        cluster[1].Fail("ip");
-        cluster.Run(0.1);
-        Assert.StartsWith("ip failed", cluster.Resources, StringComparison.Ordinal);
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip restarts=0 prefer=1");
+        cluster.SetStandby(2);
+        cluster[1].FailResource("ip");
+        cluster.RunForSeconds(0.1);
+        Assert.StartsWith("ip failed", cluster.ResourceStatesText, StringComparison.Ordinal);
 
-        cluster[1].Broken.Clear();
-        cluster.Run(3);
+        cluster[1].FailingResources.Clear();
+        cluster.RunForSeconds(3);
 
-        Assert.Equal("ip@1 running", cluster.Resources);
+        Assert.Equal("ip@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Repaired_node_is_used_only_when_the_resource_fails_on_its_current_node()
     {
-        var cluster = Cluster.CreateFormed(2, "ip restarts=0 prefer=1 failback=always");
-        cluster[1].Fail("ip");
-        cluster[1].Repair("ip");
-        cluster.Run(1);
-        Assert.Equal("ip@2 running", cluster.Resources);
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip restarts=0 prefer=1 failback=always");
+        cluster[1].FailResource("ip");
+        cluster[1].RepairResource("ip");
+        cluster.RunForSeconds(1);
+        Assert.Equal("ip@2 running", cluster.ResourceStatesText);
 
-        cluster[2].Fail("ip");
-        cluster.Run(0.1);
+        cluster[2].FailResource("ip");
+        cluster.RunForSeconds(0.1);
 
-        Assert.Equal("ip@1 running", cluster.Resources);
+        Assert.Equal("ip@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Manual_move_is_cleared_if_the_target_node_cannot_run_the_resources()
     {
-        var cluster = Cluster.CreateFormed(3, "ip prefer=1; web with=ip restarts=0");
-        cluster[2].Broken.Add("web");
-        cluster.Act("ip", ResourceAction.Move, 2);
-        cluster.Run(0.1);
-        Assert.Equal("ip@1 running; web@1 running", cluster.Resources);
-        cluster[2].Broken.Clear();
-        cluster.Log.Clear();
+        var cluster = FailoverTestCluster.CreateFormed(3, "ip prefer=1; web with=ip restarts=0");
+        cluster[2].FailingResources.Add("web");
+        cluster.ActOnResource("ip", ResourceAction.Move, 2);
+        cluster.RunForSeconds(0.1);
+        Assert.Equal("ip@1 running; web@1 running", cluster.ResourceStatesText);
+        cluster[2].FailingResources.Clear();
+        cluster.KeeperActionLog.Clear();
 
-        cluster.Act("web", ResourceAction.Clear);
-        cluster.Run(0.1);
+        cluster.ActOnResource("web", ResourceAction.Clear);
+        cluster.RunForSeconds(0.1);
 
-        Assert.Empty(cluster.Log);
+        Assert.Empty(cluster.KeeperActionLog);
     }
 }

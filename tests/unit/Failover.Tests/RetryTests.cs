@@ -12,14 +12,14 @@ public sealed class RetryTests
     [InlineData("ip")]
     public void Resource_that_always_fails_is_retried_every_minute_without_affecting_others(string type)
     {
-        var cluster = Cluster.CreateFormed(3, $"report type={type} prefer=1; db prefer=3 exclusive");
+        var cluster = FailoverTestCluster.CreateFormed(3, $"report type={type} prefer=1; db prefer=3 exclusive");
         FailEverywhere(cluster, "report");
 
         var delays = MeasureRetryDelays(cluster, "report", rounds: 70);
 
         Assert.Equal([.. BackoffDelays, .. Enumerable.Repeat(60, 63)], delays);
-        Assert.EndsWith("db@3 running", cluster.Resources, StringComparison.Ordinal);
-        Assert.DoesNotContain(cluster.Log, line => line.EndsWith(" db", StringComparison.Ordinal));
+        Assert.EndsWith("db@3 running", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.DoesNotContain(cluster.KeeperActionLog, line => line.EndsWith(" db", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -41,12 +41,12 @@ public sealed class RetryTests
     [Fact]
     public void Backoff_starts_at_two_seconds_when_a_running_resource_fails_last_on_the_first_member()
     {
-        var cluster = Cluster.CreateFormed(3, "app restarts=0 only=1,2 prefer=2,1");
-        cluster[2].Fail("app");
-        cluster.Run(1);
-        Assert.Equal("app@1 running", cluster.Resources);
+        var cluster = FailoverTestCluster.CreateFormed(3, "app restarts=0 only=1,2 prefer=2,1");
+        cluster[2].FailResource("app");
+        cluster.RunForSeconds(1);
+        Assert.Equal("app@1 running", cluster.ResourceStatesText);
 
-        cluster[1].Fail("app");
+        cluster[1].FailResource("app");
 
         Assert.Equal(BackoffDelays, MeasureRetryDelays(cluster, "app", BackoffDelays.Length));
     }
@@ -56,12 +56,12 @@ public sealed class RetryTests
     [InlineData(601, 2)]
     public void Backoff_resets_after_ten_minutes_of_running_without_recorded_failures(int runSeconds, int delay)
     {
-        var cluster = Cluster.CreateFormed(2, "app restarts=0 prefer=1");
+        var cluster = FailoverTestCluster.CreateFormed(2, "app restarts=0 prefer=1");
         FailEverywhere(cluster, "app");
         MeasureRetryDelays(cluster, "app", BackoffDelays.Length);
-        foreach (var node in cluster.Nodes) node.Broken.Clear();
+        foreach (var node in cluster.Nodes) node.FailingResources.Clear();
         MeasureRetryDelays(cluster, "app", rounds: 1);
-        cluster.Run(runSeconds);
+        cluster.RunForSeconds(runSeconds);
         Assert.Empty(cluster[1].Failover.State.Resources[0].Failures);
 
         FailEverywhere(cluster, "app");
@@ -72,51 +72,51 @@ public sealed class RetryTests
     [Fact]
     public void A_first_member_that_keeps_leaving_and_joining_does_not_postpone_the_retry()
     {
-        var cluster = Cluster.CreateFormed(3, "app restarts=0 only=2,3 prefer=2");
+        var cluster = FailoverTestCluster.CreateFormed(3, "app restarts=0 only=2,3 prefer=2");
         FailEverywhere(cluster, "app", owner: 2);
         MeasureRetryDelays(cluster, "app", BackoffDelays.Length);
-        foreach (var node in cluster.Nodes) node.Broken.Clear();
+        foreach (var node in cluster.Nodes) node.FailingResources.Clear();
 
         for (var flap = 0; flap < 2; flap++)
         {
             cluster.FormViews([1], [2, 3]);
-            cluster.Run(16);
+            cluster.RunForSeconds(16);
             cluster.FormViews([1, 2, 3]);
-            cluster.Run(16);
+            cluster.RunForSeconds(16);
         }
 
-        Assert.Equal("app@2 running", cluster.Resources);
+        Assert.Equal("app@2 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void A_shorter_failback_delay_from_a_reload_does_not_inherit_the_old_deadline()
     {
-        var cluster = Cluster.CreateFormed(3, "app prefer=1 failback=86400s");
-        cluster.Standby(1);
-        cluster.Standby(1, isOn: false);
-        cluster.Run(1);
-        Assert.Equal("app@2 running", cluster.Resources);
+        var cluster = FailoverTestCluster.CreateFormed(3, "app prefer=1 failback=86400s");
+        cluster.SetStandby(1);
+        cluster.SetStandby(1, isOn: false);
+        cluster.RunForSeconds(1);
+        Assert.Equal("app@2 running", cluster.ResourceStatesText);
 
         foreach (var node in cluster.Nodes) node.ReloadResources("app prefer=1 failback=10s");
-        cluster.Run(11);
+        cluster.RunForSeconds(11);
 
-        Assert.Equal("app@1 running", cluster.Resources);
+        Assert.Equal("app@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void A_probe_that_flaps_for_days_without_quorum_does_not_fill_the_queue_of_operations()
     {
-        var cluster = Cluster.CreateFormed(3, "app prefer=3 probes=ping failback=always");
+        var cluster = FailoverTestCluster.CreateFormed(3, "app prefer=3 probes=ping failback=always");
         cluster.FormViews([1, 2], [3]);
-        cluster.Run(3);
+        cluster.RunForSeconds(3);
         for (var change = 0; change <= 70_000; change++) cluster[3].FailProbes(change % 2 == 0 ? ["ping"] : []);
         var before = cluster.MessageCount;
 
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(10);
+        cluster.RunForSeconds(10);
 
         Assert.InRange(cluster.MessageCount - before, 1, 20);
-        Assert.Equal("app@1 running", cluster.Resources);
+        Assert.Equal("app@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -131,21 +131,21 @@ public sealed class RetryTests
         Assert.Equal(TimeSpan.FromMinutes(1), fenceTask.Next - last);
     }
 
-    private static void FailEverywhere(Cluster cluster, string name, int owner = 1)
+    private static void FailEverywhere(FailoverTestCluster cluster, string name, int owner = 1)
     {
-        foreach (var node in cluster.Nodes) node.Broken.Add(name);
-        cluster[owner].Fail(name);
+        foreach (var node in cluster.Nodes) node.FailingResources.Add(name);
+        cluster[owner].FailResource(name);
     }
 
     /// <summary>Returns the delays in seconds between the next retries. Waits at most two minutes for each retry.</summary>
-    private static List<int> MeasureRetryDelays(Cluster cluster, string name, int rounds)
+    private static List<int> MeasureRetryDelays(FailoverTestCluster cluster, string name, int rounds)
     {
         List<int> delays = [];
         while (delays.Count < rounds)
         {
             cluster.Settle();
             var (before, seconds) = (Starts(), 0);
-            for (; Starts() == before && seconds < 120; seconds++) cluster.Run(1);
+            for (; Starts() == before && seconds < 120; seconds++) cluster.RunForSeconds(1);
             delays.Add(seconds);
         }
 
@@ -157,7 +157,7 @@ public sealed class RetryTests
     private static ResourceTable CreateFailedTable()
     {
         var (table, node) = (new ResourceTable(), new NodeId(1));
-        table.Know(1, SpecLine.Parse("app restarts=0"));
+        table.Know(1, ResourceSpecParser.Parse("app restarts=0"));
         table.BeginView(default, new() { [node] = new MemberFacts(1, KeeperState.There, false, 1) }, [], isClear: true);
         table.Apply(node, new Operation.Ended("app", table.Entries[0].StartNumber, true, false, "exit status 1"));
         return table;

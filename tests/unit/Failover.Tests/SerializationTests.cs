@@ -66,8 +66,8 @@ public sealed class SerializationTests
     [Fact]
     public void Random_bytes_applied_as_operations_do_not_change_the_table()
     {
-        var cluster = Cluster.CreateFormed(3, "web; db exclusive");
-        ISmallTable table = cluster[1].Failover;
+        var cluster = FailoverTestCluster.CreateFormed(3, "web; db exclusive");
+        IInlineReplicatedTable table = cluster[1].Failover;
         var before = Serialize(table);
         var random = new Random(1);
         for (var i = 0; i < 10_000; i++)
@@ -87,7 +87,7 @@ public sealed class SerializationTests
         var table = new FailoverNode(new NodeId(1), []);
         var reader = new StateReader(state) { ProtocolVersion = ProtocolVersions.Newest };
 
-        ((ISmallTable)table).Read(ref reader);
+        ((IInlineReplicatedTable)table).Read(ref reader);
 
         Assert.True(reader.IsComplete);
         Assert.Equal(state, Serialize(table));
@@ -101,7 +101,7 @@ public sealed class SerializationTests
         {
             var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = ProtocolVersions.Newest };
 
-            ((ISmallTable)new FailoverNode(new NodeId(1), [])).Read(ref reader);
+            ((IInlineReplicatedTable)new FailoverNode(new NodeId(1), [])).Read(ref reader);
 
             Assert.True(reader.HasFailed, $"{length} of {state.Length} bytes");
         }
@@ -111,7 +111,7 @@ public sealed class SerializationTests
     public void Rejected_table_state_leaves_the_previous_state_unchanged()
     {
         var state = CreateFullyPopulatedState();
-        ISmallTable table = Cluster.CreateFormed(3, "web").Nodes[0].Failover;
+        IInlineReplicatedTable table = FailoverTestCluster.CreateFormed(3, "web").Nodes[0].Failover;
         var before = Serialize(table);
         for (var length = 0; length < state.Length; length++)
         {
@@ -126,26 +126,26 @@ public sealed class SerializationTests
     /// <summary>Returns the serialized table of a cluster that has exercised every kind of state that a table can hold.</summary>
     private static byte[] CreateFullyPopulatedState()
     {
-        var cluster = Cluster.CreateFormed(5, "ip prefer=2,1 failback=10s; web with=ip restarts=1; db only=4,5 exclusive; log after=db apart=ip,web; old; held");
-        foreach (var node in cluster.Nodes) node.Broken.Add("log");
-        cluster.Standby(3);
-        cluster.Act("ip", ResourceAction.Move, 1);
-        cluster.Act("old", ResourceAction.Stop);
-        cluster.Act("held", ResourceAction.Hold);
-        cluster.Act("log", ResourceAction.Move, 2);
+        var cluster = FailoverTestCluster.CreateFormed(5, "ip prefer=2,1 failback=10s; web with=ip restarts=1; db only=4,5 exclusive; log after=db apart=ip,web; old; held");
+        foreach (var node in cluster.Nodes) node.FailingResources.Add("log");
+        cluster.SetStandby(3);
+        cluster.ActOnResource("ip", ResourceAction.Move, 1);
+        cluster.ActOnResource("old", ResourceAction.Stop);
+        cluster.ActOnResource("held", ResourceAction.Hold);
+        cluster.ActOnResource("log", ResourceAction.Move, 2);
         cluster[3].ArmWatchdog(10);
-        cluster.Devices.Configure();
-        cluster.Devices.ReportingFalseSuccess.Add(4);
-        cluster.Devices.UnresponsiveExecutors.Add(2);
+        cluster.FenceDevices.Configure();
+        cluster.FenceDevices.NodesWithFalseSuccess.Add(4);
+        cluster.FenceDevices.UnresponsiveExecutors.Add(2);
         cluster.FormViews([1, 2, 3]);
-        cluster.Operate(new Operation.ConfirmDown(new NodeId(5)));
-        cluster.Run(2);
+        cluster.SubmitOperatorCommand(new Operation.ConfirmDown(new NodeId(5)));
+        cluster.RunForSeconds(2);
         cluster.FormViews([2, 3, 5]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         return Serialize(cluster[2].Failover);
     }
 
-    private static byte[] Serialize(ISmallTable table)
+    private static byte[] Serialize(IInlineReplicatedTable table)
     {
         var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         table.Write(writer);

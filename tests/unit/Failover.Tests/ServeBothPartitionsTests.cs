@@ -9,51 +9,51 @@ public sealed class ServeBothPartitionsTests
     public void Both_partitions_serve_after_the_lease_wait_and_the_preferred_node_wins_the_merge()
     {
         var cluster = FormPair(PairResources);
-        Assert.Equal("ip@2 running; web@2 running; db@2 running", cluster.Resources);
+        Assert.Equal("ip@2 running; web@2 running; db@2 running", cluster.ResourceStatesText);
 
         cluster.FormViews([1], [2]);
-        cluster.Run(1.07);
+        cluster.RunForSeconds(1.07);
         Assert.Equal(["ip", "web", "db"], HeldResources(cluster, 2));
         Assert.Empty(HeldResources(cluster, 1));
-        cluster.Run(0.05);
+        cluster.RunForSeconds(0.05);
         Assert.Equal(["ip", "web"], HeldResources(cluster, 1));
         Assert.Contains("may run it too, as split: serve-both says", cluster[1].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
 
-        cluster.Log.Clear();
+        cluster.KeeperActionLog.Clear();
         cluster.FormViews([1, 2]);
 
-        Assert.Equal("ip@2 running; web@2 running; db@2 running", cluster.Resources);
-        Assert.Equal(["1 stops ip", "1 stops web"], cluster.Log.Order());
+        Assert.Equal("ip@2 running; web@2 running; db@2 running", cluster.ResourceStatesText);
+        Assert.Equal(["1 stops ip", "1 stops web"], cluster.KeeperActionLog.Order());
     }
 
     [Fact]
     public void Without_a_preference_the_original_owner_wins_the_merge_even_after_a_restart()
     {
         var cluster = FormPair("ip both; web with=ip both");
-        var first = cluster[1].Holds("ip") ? 1 : 2;
+        var first = cluster[1].HoldsResource("ip") ? 1 : 2;
         cluster.FormViews([1], [2]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         cluster[first].Failover.OnEnded(new Operation.Ended("web", cluster[first].Failover.State.Resources[1].StartNumber, true, false, "exit status 1"), cluster[first]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
-        cluster.Log.Clear();
+        cluster.KeeperActionLog.Clear();
         cluster.FormViews([1, 2]);
 
-        Assert.Equal($"ip@{first} running; web@{first} running", cluster.Resources);
-        Assert.Equal([$"{3 - first} stops ip", $"{3 - first} stops web"], cluster.Log.Order());
+        Assert.Equal($"ip@{first} running; web@{first} running", cluster.ResourceStatesText);
+        Assert.Equal([$"{3 - first} stops ip", $"{3 - first} stops web"], cluster.KeeperActionLog.Order());
     }
 
     [Fact]
     public void Majority_waits_for_an_absent_owner_that_can_be_quorate_alone()
     {
-        var cluster = new Cluster(3, "db prefer=1", quorateAloneCount: 2);
+        var cluster = new FailoverTestCluster(3, "db prefer=1", quorateAloneCount: 2);
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
         cluster.FormViews([1], [2, 3]);
-        cluster.Run(10);
+        cluster.RunForSeconds(10);
 
-        Assert.True(cluster[1].Holds("db"));
+        Assert.True(cluster[1].HoldsResource("db"));
         Assert.Equal("db blocked: node 1 can act alone and may have it; it starts when that node is back, or when an operator confirms that it is down", DescribeResources(cluster[2]));
     }
 
@@ -70,38 +70,38 @@ public sealed class ServeBothPartitionsTests
                 {
                     case 0: cluster.FormViews([1], [2]); break;
                     case 1: cluster.FormViews([1, 2]); break;
-                    case 2: cluster.Act(random.Next(2) == 0 ? "ip" : "web", (ResourceAction)random.Next(1, 7), random.Next(1, 3)); break;
+                    case 2: cluster.ActOnResource(random.Next(2) == 0 ? "ip" : "web", (ResourceAction)random.Next(1, 7), random.Next(1, 3)); break;
                     case 3:
                         var lost = random.Next(1, 3);
                         cluster.FormViews([3 - lost]);
-                        cluster.Run(random.NextDouble() * 3);
+                        cluster.RunForSeconds(random.NextDouble() * 3);
                         cluster[lost].Start();
                         break;
-                    default: cluster.Run(random.NextDouble() * 3); break;
+                    default: cluster.RunForSeconds(random.NextDouble() * 3); break;
                 }
             }
 
             cluster.FormViews([1, 2]);
             foreach (var name in new[] { "ip", "web" })
             {
-                foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move }) cluster.Act(name, action);
+                foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move }) cluster.ActOnResource(name, action);
             }
-            cluster.Run(5);
+            cluster.RunForSeconds(5);
 
-            Assert.All(cluster[1].Failover.State.Resources, resource => Assert.True(resource.State == ResourceState.Running, $"seed {seed}: {cluster.Resources}"));
-            Assert.True(cluster[1].Holds("ip") != cluster[2].Holds("ip") && cluster[1].Holds("ip") == cluster[1].Holds("web"), $"seed {seed}");
+            Assert.All(cluster[1].Failover.State.Resources, resource => Assert.True(resource.State == ResourceState.Running, $"seed {seed}: {cluster.ResourceStatesText}"));
+            Assert.True(cluster[1].HoldsResource("ip") != cluster[2].HoldsResource("ip") && cluster[1].HoldsResource("ip") == cluster[1].HoldsResource("web"), $"seed {seed}");
         }
     }
 
-    private static Cluster FormPair(string resources)
+    private static FailoverTestCluster FormPair(string resources)
     {
-        var cluster = new Cluster(2, resources, quorateAloneCount: 2);
+        var cluster = new FailoverTestCluster(2, resources, quorateAloneCount: 2);
         cluster.FormViews([1, 2]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
         return cluster;
     }
 
-    private static IEnumerable<string> HeldResources(Cluster cluster, int node) => cluster[node].Resources.Select(resource => resource.Name).Where(cluster[node].Holds);
+    private static IEnumerable<string> HeldResources(FailoverTestCluster cluster, int node) => cluster[node].Resources.Select(resource => resource.Name).Where(cluster[node].HoldsResource);
 
     private static string DescribeResources(TestNode node) => string.Join("; ", node.Failover.State.Resources.Select(resource => $"{resource.Spec.Name} {resource.State.ToString().ToLowerInvariant()}: {resource.Reason}"));
 }

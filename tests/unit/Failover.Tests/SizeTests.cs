@@ -18,7 +18,7 @@ public sealed class SizeTests(ITestOutputHelper output)
             2 => $"r{i} only=1,2,3,4,5,6,7,8",
             _ => $"r{i}",
         }));
-        var specs = SpecLine.Parse(line);
+        var specs = ResourceSpecParser.Parse(line);
         SortedDictionary<NodeId, MemberFacts> members = [];
         for (ushort id = 1; id <= 16; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
 

@@ -5,20 +5,20 @@ using Membership.Totem;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>One node of a test <see cref="Cluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper that executes commands immediately.</summary>
+/// <summary>One node of a test <see cref="FailoverTestCluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper that executes commands immediately.</summary>
 internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 {
-    private Instant _lastToken;
-    private readonly Cluster _cluster;
-    private readonly Queue<byte[]> _queue = new();
-    private readonly Queue<Action> _commands = new();
-    private readonly SortedDictionary<string, (ulong Hold, bool Runs)> _held = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, bool> _exclusive = [];   // the exclusive flag of each resource, as last sent to the keeper
-    private TableRecord? _disk;
+    private Instant _lastTokenTime;
+    private readonly FailoverTestCluster _cluster;
+    private readonly Queue<byte[]> _sendQueue = new();
+    private readonly Queue<Action> _keeperCommands = new();
+    private readonly SortedDictionary<string, (ulong Hold, bool Runs)> _heldResources = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, bool> _exclusiveFlags = [];   // the exclusive flag of each resource, as last sent to the keeper
+    private PersistedTableState? _disk;
     private Instant _keeperLeaseExpiry;      // the lease expiry that the keeper last read
     private bool _isRenewingLease;      // true while the daemon renews the keeper's lease
 
-    public TestNode(Cluster cluster, int id, ResourceSpec[] resources)
+    public TestNode(FailoverTestCluster cluster, int id, ResourceSpec[] resources)
     {
         (_cluster, Id, Resources) = (cluster, new NodeId((ushort)id), resources);
         Start();
@@ -30,7 +30,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public ResourceSpec[] Resources { get; set; }
 
     /// <summary>The resources that ignore a stop command on this node and end only when the lease expires.</summary>
-    public HashSet<string> SlowToStop { get; } = [];
+    public HashSet<string> ResourcesThatIgnoreStop { get; } = [];
 
     /// <summary>If true, the keeper is frozen, so its resources keep running even after the lease expires.</summary>
     public bool HasFrozenKeeper { get; set; }
@@ -50,13 +50,13 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public NoteTable Notes { get; private set; } = null!;
 
     /// <summary>The resources that fail on this node as soon as they are started.</summary>
-    public HashSet<string> Broken { get; } = [];
+    public HashSet<string> FailingResources { get; } = [];
 
     /// <summary>The resources that never finish starting on this node.</summary>
-    public HashSet<string> SlowToStart { get; } = [];
+    public HashSet<string> ResourcesThatHangOnStart { get; } = [];
 
     /// <summary>The nodes that receive this node's messages, including itself. Empty while the node is powered off.</summary>
-    public TestNode[] Partition { get; set; } = [];
+    public TestNode[] PartitionMembers { get; set; } = [];
 
     public View? View { get; private set; }
 
@@ -69,7 +69,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Starts the node as after a power loss, with no resources running.</summary>
     public void Start(bool hasKeeper = true)
     {
-        _held.Clear();
+        _heldResources.Clear();
         HasFrozenKeeper = false;
         RestartDaemon();
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
@@ -83,8 +83,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         (Notes, Failover, View) = (new NoteTable(), new FailoverNode(Id, Resources), null);
         Replication = new ReplicationNode(new ReplicationOptions { Self = Id }, Incarnation, [Failover, Notes], _disk);
         Replication.Start(_cluster.Now);
-        _queue.Clear();
-        _commands.Clear();
+        _sendQueue.Clear();
+        _keeperCommands.Clear();
     }
 
     /// <summary>Announces a daemon restart and extends the keeper's lease by the given time, counted from before the announcement; null means indefinitely. Returns false, without extending, if other nodes may not know of the restart.</summary>
@@ -101,7 +101,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void SendKeeperReport()
     {
         StopResourcesIfLeaseExpired();
-        Failover.OnKeeper([.. _held.Select(held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs) { IsExclusive = _exclusive[held.Key] })], this);
+        Failover.OnKeeper([.. _heldResources.Select(held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs) { IsExclusive = _exclusiveFlags[held.Key] })], this);
         Settle();
     }
 
@@ -119,17 +119,17 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private Instant LeaseEnd => _isRenewingLease && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _keeperLeaseExpiry;   // may be earlier than the expiry that a previous daemon set
 
     /// <summary>Returns true if the keeper holds the resource under a valid lease, whether or not the cluster knows of it.</summary>
-    public bool Holds(string name) => _held.ContainsKey(name) && _cluster.Now < LeaseEnd;
+    public bool HoldsResource(string name) => _heldResources.ContainsKey(name) && _cluster.Now < LeaseEnd;
 
     /// <summary>Returns true if a process of the resource is left on this node, regardless of the lease.</summary>
-    public bool HasProcess(string name) => _held.ContainsKey(name) && (HasFrozenKeeper || Partition.Length > 0);
+    public bool HasProcess(string name) => _heldResources.ContainsKey(name) && (HasFrozenKeeper || PartitionMembers.Length > 0);
 
     public void SubmitNote(string text) => Replication.Submit(1, System.Text.Encoding.UTF8.GetBytes(text), this);
 
     /// <summary>Reloads the configuration with a new resources section while the daemon runs.</summary>
     public void ReloadResources(string resources)
     {
-        Failover.OnFileRead(SpecLine.Parse(resources), this);
+        Failover.OnFileRead(ResourceSpecParser.Parse(resources), this);
         Settle();
     }
 
@@ -150,24 +150,24 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Makes the keeper report a problem with one of its resources.</summary>
     public void ReportTrouble(string name, Trouble trouble, string reason)
     {
-        Failover.OnTroubled(new Operation.Troubled(name, _held[name].Hold, trouble, reason));
+        Failover.OnTroubled(new Operation.Troubled(name, _heldResources[name].Hold, trouble, reason));
         Settle();
     }
 
     /// <summary>Makes a running resource fail, now and on every later start.</summary>
-    public void Fail(string name)
+    public void FailResource(string name)
     {
-        Broken.Add(name);
-        ReportEnded(name, _held[name].Hold, hasFailed: true, leaseEnded: false, "exit status 1");
+        FailingResources.Add(name);
+        ReportEnded(name, _heldResources[name].Hold, hasFailed: true, leaseEnded: false, "exit status 1");
     }
 
     /// <summary>Makes the keeper report that a resource is running normally again.</summary>
-    public void Recover(string name) => ReportStarted(name, _held[name].Hold);
+    public void ReportResourceRecovered(string name) => ReportStarted(name, _heldResources[name].Hold);
 
     /// <summary>Repairs a resource and makes the keeper report that its missing prerequisite is available again.</summary>
-    public void Repair(string name)
+    public void RepairResource(string name)
     {
-        Broken.Remove(name);
+        FailingResources.Remove(name);
         Failover.OnPossible(name);
         Settle();
     }
@@ -188,8 +188,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void InstallView(View view, QuorumState quorumState)
     {
         StopResourcesIfLeaseExpired();   // the lease may have expired while the node was paused
-        if (!view.Transitional) View = view;
-        Replication.OnView(_cluster.Now, view, quorumState, _lastToken, this);
+        if (!view.IsTransitional) View = view;
+        Replication.OnView(_cluster.Now, view, quorumState, _lastTokenTime, this);
         Settle();
     }
 
@@ -202,8 +202,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Handles the return of the token that this node forwarded at <paramref name="since"/>.</summary>
     public void OnTokenReturned(Instant since)
     {
-        _lastToken = _cluster.Now;
-        if (View is not null) Replication.OnRingConfirmed(View.Id.Ring, since + Cluster.Lease, this);
+        _lastTokenTime = _cluster.Now;
+        if (View is not null) Replication.OnRingConfirmed(View.Id.Ring, since + FailoverTestCluster.LeaseDuration, this);
     }
 
     public void Tick()
@@ -217,16 +217,16 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Sends one queued message and executes one keeper command. Returns false if there was neither.</summary>
     public bool Step()
     {
-        var hasSent = _queue.TryDequeue(out var message);
+        var hasSent = _sendQueue.TryDequeue(out var message);
         if (hasSent)
         {
             _cluster.MessageCount++;
             _cluster.RecordedBytes.Add($"{Id} says {Convert.ToHexString(message!)}");
             LastSentMessage = message!;
-            foreach (var recipient in Partition) recipient.Deliver(this, message!);
+            foreach (var recipient in PartitionMembers) recipient.Deliver(this, message!);
         }
 
-        var hasExecuted = _commands.TryDequeue(out var command);
+        var hasExecuted = _keeperCommands.TryDequeue(out var command);
         command?.Invoke();
         return hasSent || hasExecuted;
     }
@@ -234,13 +234,13 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Delivers a message late that other nodes have already received.</summary>
     public void DeliverLate(TestNode sender, byte[] message) => Deliver(sender, message);
 
-    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => _queue.Enqueue(payload.ToArray());
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => _sendQueue.Enqueue(payload.ToArray());
 
-    public void Persist(TableRecord record)
+    public void Persist(PersistedTableState record)
     {
-        _disk = TableRecord.Decode(record.Encode());
+        _disk = PersistedTableState.Decode(record.Encode());
         _cluster.RecordedBytes.Add($"{Id} keeps {Convert.ToHexString(record.Encode())}");
-        if (!HasHungDisk) _commands.Enqueue(() =>
+        if (!HasHungDisk) _keeperCommands.Enqueue(() =>
         {
             Replication.OnPersisted(record, this);
             Settle();
@@ -286,34 +286,34 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    public void Power(PowerOrder order) => _commands.Enqueue(() =>
+    public void Power(PowerOrder order) => _keeperCommands.Enqueue(() =>
     {
-        if (_cluster.Devices.Respond(this, order) is not var (answer, reason)) return;
+        if (_cluster.FenceDevices.Respond(this, order) is not var (answer, reason)) return;
         Failover.OnPower(_cluster.Now, order.Number, answer, reason, this);
         Settle();
     });
 
-    public void StartResource(ResourceSpec spec, ulong hold) => _commands.Enqueue(() =>
+    public void StartResource(ResourceSpec spec, ulong hold) => _keeperCommands.Enqueue(() =>
     {
-        _exclusive[spec.Name] = spec.Exclusive;
-        if (_held.TryGetValue(spec.Name, out var same) && same.Hold == hold)
+        _exclusiveFlags[spec.Name] = spec.Exclusive;
+        if (_heldResources.TryGetValue(spec.Name, out var same) && same.Hold == hold)
         {
-            _cluster.Log.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
+            _cluster.KeeperActionLog.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
             return;
         }
 
-        _cluster.Log.Add($"{Id} starts {spec.Name}");
+        _cluster.KeeperActionLog.Add($"{Id} starts {spec.Name}");
         if (spec.Exclusive && _cluster.Nodes.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner) throw new InvalidOperationException($"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
-        if (_cluster.Nodes.Find(other => other != this && other.Holds(spec.Name) && (!spec.ServesBothSides || Partition.Contains(other))) is { } holder) throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
-        _held[spec.Name] = (hold, false);
-        if (Broken.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
-        else if (!SlowToStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
+        if (_cluster.Nodes.Find(other => other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothSides || PartitionMembers.Contains(other))) is { } holder) throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
+        _heldResources[spec.Name] = (hold, false);
+        if (FailingResources.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
+        else if (!ResourcesThatHangOnStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
     });
 
-    public void StopResource(string name, ulong hold, TimeSpan? within) => _commands.Enqueue(() =>
+    public void StopResource(string name, ulong hold, TimeSpan? within) => _keeperCommands.Enqueue(() =>
     {
-        _cluster.Log.Add($"{Id} stops {name}");
-        if (SlowToStop.Contains(name)) return;
+        _cluster.KeeperActionLog.Add($"{Id} stops {name}");
+        if (ResourcesThatIgnoreStop.Contains(name)) return;
         ReportEnded(name, hold, hasFailed: false, leaseEnded: false, "it was stopped");
     });
 
@@ -322,7 +322,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void KeeperKnown() => _isRenewingLease = true;
 
     /// <summary>Submits an operator command on this node and returns its operation number.</summary>
-    public ulong Operate(Operation operation)
+    public ulong SubmitOperatorCommand(Operation operation)
     {
         var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
         Failover.OnWord(number);
@@ -337,19 +337,19 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void StopResourcesIfLeaseExpired()
     {
         if (_cluster.Now < LeaseEnd || HasFrozenKeeper) return;
-        foreach (var (name, held) in _held.ToArray()) ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
+        foreach (var (name, held) in _heldResources.ToArray()) ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
     }
 
     private void ReportStarted(string name, ulong hold)
     {
-        _held[name] = (hold, true);
+        _heldResources[name] = (hold, true);
         Failover.OnStarted(name, hold, this);
         Settle();
     }
 
     private void ReportEnded(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason)
     {
-        _held.Remove(name);
+        _heldResources.Remove(name);
         Failover.OnEnded(new Operation.Ended(name, hold, hasFailed, leaseEnded, reason), this);
         Settle();
     }
@@ -364,7 +364,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void Settle()
     {
         Failover.Settle(_cluster.Now, this);
-        Replication.EndInput(this);
-        if (Replication.IsStored) Failover.OnStored(this);
+        Replication.PersistAndAcknowledge(this);
+        if (Replication.IsFullyPersisted) Failover.OnStored(this);
     }
 }

@@ -8,49 +8,49 @@ public sealed class UnmanagedResourceTests
     [InlineData(true)]
     public void Unmanaged_instance_on_one_node_is_adopted_on_that_node(bool isFirstStart)
     {
-        var cluster = new Cluster(3, "db type=systemd prefer=1 exclusive");
+        var cluster = new FailoverTestCluster(3, "db type=systemd prefer=1 exclusive");
         cluster[2].ReportUnmanaged("db");
         if (!isFirstStart)
         {
             cluster.FormViews([1, 3]);
-            cluster.Run(0.1);
+            cluster.RunForSeconds(0.1);
             cluster.FormViews();
         }
 
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
-        Assert.Equal("db@2 running", cluster.Resources);
-        Assert.Equal(["2 starts db"], cluster.Log);
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
+        Assert.Equal(["2 starts db"], cluster.KeeperActionLog);
     }
 
     [Fact]
     public void Exclusive_resource_is_blocked_while_unmanaged_instances_run_on_two_nodes()
     {
-        var cluster = new Cluster(3, "db type=systemd prefer=1 exclusive");
+        var cluster = new FailoverTestCluster(3, "db type=systemd prefer=1 exclusive");
         cluster[2].ReportUnmanaged("db");
         cluster[3].ReportUnmanaged("db");
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(2);
-        Assert.Equal("db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; it starts when somebody stops it there", cluster.Resources);
+        cluster.RunForSeconds(2);
+        Assert.Equal("db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; it starts when somebody stops it there", cluster.ResourceStatesText);
 
         cluster[2].ReportUnmanaged();
-        cluster.Run(1);
+        cluster.RunForSeconds(1);
 
-        Assert.Equal("db@3 running", cluster.Resources);
+        Assert.Equal("db@3 running", cluster.ResourceStatesText);
     }
 
     [Fact]
     public void Unmanaged_duplicate_of_a_running_resource_is_reported_until_it_stops()
     {
-        var cluster = Cluster.CreateFormed(3, "db type=systemd prefer=1 exclusive");
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd prefer=1 exclusive");
         cluster[2].ReportUnmanaged("db");
-        cluster.Run(0.1);
-        Assert.Equal("db@1 running", cluster.Resources);
+        cluster.RunForSeconds(0.1);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
         Assert.EndsWith("it also runs on node 2, where the cluster has not started it: stop it there, and keep the machine from starting it", cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
 
         cluster[2].ReportUnmanaged();
-        cluster.Run(0.1);
+        cluster.RunForSeconds(0.1);
 
         Assert.DoesNotContain("also runs", cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
     }
@@ -58,12 +58,12 @@ public sealed class UnmanagedResourceTests
     [Fact]
     public void Non_exclusive_resource_starts_despite_unmanaged_instances()
     {
-        var cluster = new Cluster(3, "web type=systemd prefer=1");
+        var cluster = new FailoverTestCluster(3, "web type=systemd prefer=1");
         cluster[2].ReportUnmanaged("web");
         cluster[3].ReportUnmanaged("web");
         cluster.FormViews([1, 2, 3]);
-        cluster.Run(2);
+        cluster.RunForSeconds(2);
 
-        Assert.Equal("web@1 running", cluster.Resources);
+        Assert.Equal("web@1 running", cluster.ResourceStatesText);
     }
 }

@@ -11,13 +11,13 @@ public sealed class WitnessTests
         var cluster = CreatePairWithGrant();
 
         cluster.FormViews([2]);
-        cluster.Run(0.5);
+        cluster.RunForSeconds(0.5);
         cluster.SetQuorumState(2, isQuorate: true, grant: 6);
-        cluster.Run(0.55);
-        Assert.Equal(WaitingForLeases, cluster.Resources);
-        cluster.Run(0.05);
+        cluster.RunForSeconds(0.55);
+        Assert.Equal(WaitingForLeases, cluster.ResourceStatesText);
+        cluster.RunForSeconds(0.05);
 
-        Assert.Equal("web@2 running", cluster.Resources);
+        Assert.Equal("web@2 running", cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -26,13 +26,13 @@ public sealed class WitnessTests
         var cluster = CreatePairWithGrant();
 
         cluster.FormViews([2]);
-        cluster.Run(10);
+        cluster.RunForSeconds(10);
         cluster.SetQuorumState(2, isQuorate: true, grant: 7);   // the lost node was quorate alone with grant 6, possibly until now
-        cluster.Run(1.05);
-        Assert.Equal(WaitingForLeases, cluster.Resources);
-        cluster.Run(0.05);
+        cluster.RunForSeconds(1.05);
+        Assert.Equal(WaitingForLeases, cluster.ResourceStatesText);
+        cluster.RunForSeconds(0.05);
 
-        Assert.Equal("web@2 running", cluster.Resources);
+        Assert.Equal("web@2 running", cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -41,18 +41,18 @@ public sealed class WitnessTests
         var cluster = CreatePairWithGrant();
 
         cluster.FormViews([2]);
-        cluster.Run(10);
+        cluster.RunForSeconds(10);
         cluster.SetQuorumState(2, isQuorate: true);
-        cluster.Run(1.05);
+        cluster.RunForSeconds(1.05);
 
-        Assert.Equal(WaitingForLeases, cluster.Resources);
+        Assert.Equal(WaitingForLeases, cluster.ResourceStatesText);
     }
 
-    private static Cluster CreatePairWithGrant()
+    private static FailoverTestCluster CreatePairWithGrant()
     {
-        var cluster = Cluster.CreateFormed(2, "web prefer=1");
+        var cluster = FailoverTestCluster.CreateFormed(2, "web prefer=1");
         cluster.SetQuorumState(1, isQuorate: true, grant: 5);
-        Assert.Equal("web@1 running", cluster.Resources);
+        Assert.Equal("web@1 running", cluster.ResourceStatesText);
         return cluster;
     }
 }

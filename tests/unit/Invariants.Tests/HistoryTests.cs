@@ -8,19 +8,19 @@ namespace Membership.Invariants.Tests;
 /// <summary>Tests edge cases of the invariant checks, and the parsing of JSON event streams.</summary>
 public class HistoryTests
 {
-    private static readonly RingId A = Ring(4);
-    private static readonly RingId B = Ring(8);
+    private static readonly RingId RingA = Ring(4);
+    private static readonly RingId RingB = Ring(8);
 
     [Fact]
     public void Node_restarted_without_its_disk_may_use_a_lower_ring_sequence()
     {
         var script = new HistoryBuilder();
         var first = script.StartNode(1);
-        script.Form(B, first);
+        script.FormView(RingB, first);
         script.Crash(first);
 
         var second = script.StartNode(1, incarnation: 2, hasDisk: false);
-        script.Form(new RingId(new NodeId(1), 4, 9UL << 32), second);
+        script.FormView(new RingId(new NodeId(1), 4, 9UL << 32), second);
 
         Assert.Empty(script.Checker.Violations);
     }
@@ -37,12 +37,12 @@ public class HistoryTests
     {
         var script = new HistoryBuilder();
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.Form(A, p, q);
+        script.FormView(RingA, p, q);
         script.Send(p);
         script.Send(q);
 
-        script.Deliver(p, A, 2, q, 1);
-        script.Deliver(q, A, 1, p, 1);
+        script.Deliver(p, RingA, 2, q, 1);
+        script.Deliver(q, RingA, 1, p, 1);
 
         Assert.Equal("I18", script.Checker.Violations[0].Id);
     }
@@ -52,10 +52,10 @@ public class HistoryTests
     {
         var script = new HistoryBuilder();
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.Form(A, p, q);
-        script.Deliver(p, A, 5, q, script.Send(q));
+        script.FormView(RingA, p, q);
+        script.Deliver(p, RingA, 5, q, script.Send(q));
 
-        script.Deliver(q, A, 3, p, script.Send(p));
+        script.Deliver(q, RingA, 3, p, script.Send(p));
 
         Assert.Contains(script.Checker.Violations, violation => violation.Id == "I21");
     }
@@ -65,14 +65,14 @@ public class HistoryTests
     {
         var script = new HistoryBuilder();
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.Form(A, p, q);
+        script.FormView(RingA, p, q);
         for (var i = 0; i < 3; i++) script.Send(p);
-        script.Deliver(p, A, 1, p, 1);
-        script.InstallTransitional(q, Ring(8, 2), A, q);
-        script.Deliver(q, A, 1, p, 1);
+        script.Deliver(p, RingA, 1, p, 1);
+        script.InstallTransitional(q, Ring(8, 2), RingA, q);
+        script.Deliver(q, RingA, 1, p, 1);
         script.InstallRegular(q, Ring(8, 2), q);
-        script.Deliver(p, A, 2, p, 2);
-        script.MoveToRing(p, A, Ring(9), [p], [p]);
+        script.Deliver(p, RingA, 2, p, 2);
+        script.MoveToRing(p, RingA, Ring(9), [p], [p]);
 
         script.MoveToRing(p, Ring(9), Ring(12), [p], [p, q]);
         script.MoveToRing(q, Ring(8, 2), Ring(12), [q], [p, q]);
@@ -86,10 +86,10 @@ public class HistoryTests
     {
         var script = new HistoryBuilder();
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.Form(A, p, q);
-        script.Checker.Failed(p, script.Now, script.Send(p));
+        script.FormView(RingA, p, q);
+        script.Checker.RecordSendFailure(p, script.Now, script.Send(p));
 
-        script.Deliver(q, A, 1, p, 1);
+        script.Deliver(q, RingA, 1, p, 1);
 
         Assert.Equal("I24", Assert.Single(script.Checker.Violations).Id);
     }
@@ -102,47 +102,47 @@ public class HistoryTests
             """{"event":"view","kind":"regular","id":"1.4.00000007","number":4,"members":[{"node":1,"boot":"000000000000000000000000000000a1"},{"node":2,"boot":"00000000000000b2"}],"previous":null,"t_ns":10}""",
             $$"""{"event":"message","ring_id":"1.4.00000007","seq":{{seq}},"index":0,"view":"1.4.00000007","sender":1,"boot":"00000000000000a1","counter":1,"level":"safe","size":3,"sha256":"00000000000000ff","t_ns":2{{node}}}""",
         };
-        var good = new JsonHistory();
-        var sender = good.AddTail(new NodeId(1), tail("1", "7"));
-        good.AddTail(new NodeId(2), tail("2", "7"));
-        good.AddSends(sender, DeliveryLevel.Safe, ["""{"event":"sent","counter":1,"ring_id":"1.4.00000007","seq":7,"index":0,"size":3,"sha256":"00000000000000ff","t_ns":30}"""]);
-        var bad = new JsonHistory();
-        bad.AddTail(new NodeId(1), tail("1", "7"));
-        bad.AddTail(new NodeId(2), tail("2", "8"));
+        var good = new JsonHistoryReader();
+        var sender = good.AddRingTailOutput(new NodeId(1), tail("1", "7"));
+        good.AddRingTailOutput(new NodeId(2), tail("2", "7"));
+        good.AddRingSendOutput(sender, DeliveryLevel.Safe, ["""{"event":"sent","counter":1,"ring_id":"1.4.00000007","seq":7,"index":0,"size":3,"sha256":"00000000000000ff","t_ns":30}"""]);
+        var bad = new JsonHistoryReader();
+        bad.AddRingTailOutput(new NodeId(1), tail("1", "7"));
+        bad.AddRingTailOutput(new NodeId(2), tail("2", "8"));
 
-        var accepted = good.Read(tailsJoinLate: false);
-        accepted.Finish(new HistoryEnding { IsQuiesced = true });
-        var rejected = bad.Read(tailsJoinLate: false);
+        var accepted = good.BuildChecker(tailsJoinLate: false);
+        accepted.RunFinalChecks(new HistoryEnding { IsQuiesced = true });
+        var rejected = bad.BuildChecker(tailsJoinLate: false);
 
         Assert.Empty(accepted.Violations);
-        Assert.Equal(2, accepted.Deliveries);
+        Assert.Equal(2, accepted.DeliveryCount);
         Assert.Equal("I17", Assert.Single(rejected.Violations).Id);
     }
 
     [Fact]
     public void Interrupted_event_stream_is_rejected() =>
-        Assert.Throws<FormatException>(() => new JsonHistory().AddTail(new NodeId(1), ["""{"event":"cut","resume":7}"""]));
+        Assert.Throws<FormatException>(() => new JsonHistoryReader().AddRingTailOutput(new NodeId(1), ["""{"event":"cut","resume":7}"""]));
 
     [Theory]
     [InlineData("1.2a.9f3c51d0")]
     [InlineData("t:1.2b.00000001/2.2a.9f3c51d0")]
-    public void View_ids_round_trip_through_text(string text) => Assert.Equal(text, JsonHistory.ParseViewId(text).ToString());
+    public void View_ids_round_trip_through_text(string text) => Assert.Equal(text, JsonHistoryReader.ParseViewId(text).ToString());
 
     /// <summary>Builds a history in which q skips a message from p and then delivers one from s. Neither sender is in q's transitional view.</summary>
     private static IReadOnlyList<Violation> DeliverFromNonMemberAfterGap(ushort recoveredWith)
     {
         var script = new HistoryBuilder();
         var (p, q, s) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
-        script.Form(A, p, q, s);
+        script.FormView(RingA, p, q, s);
         script.Send(p);
         script.Send(s);
-        script.Deliver(p, A, 1, p, 1);
+        script.Deliver(p, RingA, 1, p, 1);
         script.Crash(p);
         script.Crash(s);
-        script.Checker.Recovering(q, A, [new NodeId(recoveredWith)]);
-        script.InstallTransitional(q, B, A, q);
-        script.Deliver(q, A, 2, s, 1);
-        script.InstallRegular(q, B, q);
+        script.Checker.RecordRecovery(q, RingA, [new NodeId(recoveredWith)]);
+        script.InstallTransitional(q, RingB, RingA, q);
+        script.Deliver(q, RingA, 2, s, 1);
+        script.InstallRegular(q, RingB, q);
         script.Finish();
         return script.Checker.Violations;
     }

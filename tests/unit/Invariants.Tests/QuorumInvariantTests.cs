@@ -21,7 +21,7 @@ public sealed class QuorumInvariantTests
     private void ReportQuorum(int node, ulong ring, bool isQuorate, string reason, params int[] members)
     {
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), ring, 1)), [.. members.Select(Member)], null, [], []);
-        _checker.QuorumChanged(_incarnations[node - 1], (long)ring, new QuorumState(view, isQuorate, 3, 3, 5, reason, [], 1, false, false, []));
+        _checker.RecordQuorumState(_incarnations[node - 1], (long)ring, new QuorumState(view, isQuorate, 3, 3, 5, reason, [], 1, false, false, []));
     }
 
     private string[] ViolatedInvariants => [.. _checker.Violations.Select(violation => violation.Id).Distinct()];
@@ -42,7 +42,7 @@ public sealed class QuorumInvariantTests
     {
         ReportQuorum(1, 4, true, "majority", 1, 2, 3);
         ReportQuorum(2, 5, true, "majority", 1, 2, 3, 4);
-        _checker.Crashed(_incarnations[0], 6);
+        _checker.RecordCrash(_incarnations[0], 6);
         ReportQuorum(2, 7, false, "lost", 2);
 
         ReportQuorum(4, 9, true, "majority", 3, 4, 5);
@@ -89,7 +89,7 @@ public sealed class QuorumInvariantTests
         ReportExclusiveInterval(1, 300, next, 260, 450);
 
         Assert.Empty(ViolatedInvariants);
-        Assert.Equal(4, _checker.ExclusiveIntervals);
+        Assert.Equal(4, _checker.ExclusiveIntervalCount);
     }
 
     [Fact]
@@ -132,7 +132,7 @@ public sealed class QuorumInvariantTests
     public void I31_keeps_the_lease_of_a_crashed_node_valid_until_it_expires()
     {
         ReportExclusiveInterval(5, 100, ViewOf(4, 1, 2, 3, 4, 5), 50, 200);
-        _checker.Crashed(_incarnations[4], 110);
+        _checker.RecordCrash(_incarnations[4], 110);
 
         ReportExclusiveInterval(2, 150, ViewOf(8, 1, 2, 3), 160, 400);
 

@@ -46,7 +46,7 @@ public class RegressionCheckTests
         var random = new Random(23);
         double NextSample() => 1000 * Math.Exp(Noise * Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(2 * Math.PI * random.NextDouble()));
         int CountSlower(double factor) => Enumerable.Range(0, Comparisons).Count(_ =>
-            RegressionCheck.Evaluate(Time, [.. Enumerable.Range(0, Comparison.DefaultRounds).Select(_ => new RoundValues(NextSample(), NextSample(), factor * NextSample()))]).IsSlower);
+            RegressionCheck.Evaluate(Time, [.. Enumerable.Range(0, BuildComparisonTable.DefaultRounds).Select(_ => new RoundValues(NextSample(), NextSample(), factor * NextSample()))]).IsSlower);
 
         Assert.InRange(CountSlower(1), 0, Comparisons / 200);
         Assert.InRange(CountSlower(Math.Exp(Slowness)), Comparisons * 199 / 200, Comparisons);
@@ -55,12 +55,12 @@ public class RegressionCheckTests
     [Fact]
     public void Result_table_marks_slower_and_unmeasured_rows()
     {
-        var comparison = new Comparison(rounds: 2);
+        var comparison = new BuildComparisonTable(rounds: 2);
         foreach (var round in (int[])[0, 1])
             foreach (var series in SeriesOrder.ForRound(round))
             {
-                comparison.Add(Rate, round, series, series == Series.Now ? 50 : 100);
-                if (series != Series.Now) comparison.Add(Time, round, series, 100);
+                comparison.Add(Rate, round, series, series == ComparisonSeries.Now ? 50 : 100);
+                if (series != ComparisonSeries.Now) comparison.Add(Time, round, series, 100);
             }
 
         var table = new StringWriter();

@@ -7,13 +7,13 @@ namespace Membership.Invariants.Tests;
 /// <summary>Tests each ring invariant with one small valid history and one that violates it. No unrelated invariant may be reported.</summary>
 public class RingInvariantTests
 {
-    private static readonly RingId A = Ring(4);
-    private static readonly RingId B = Ring(8);
-    private static readonly RingId B2 = Ring(9, 2);
-    private static readonly RingId C = Ring(12);
+    private static readonly RingId RingA = Ring(4);
+    private static readonly RingId RingB = Ring(8);
+    private static readonly RingId RingB2 = Ring(9, 2);
+    private static readonly RingId RingC = Ring(12);
 
     /// <param name="Implied">Other invariants that the invalid history necessarily violates too.</param>
-    private sealed record InvariantCase(string Id, Action<HistoryBuilder> Good, Action<HistoryBuilder> Bad, params string[] Implied);
+    private sealed record InvariantCase(string Id, Action<HistoryBuilder> BuildValidHistory, Action<HistoryBuilder> BuildInvalidHistory, params string[] Implied);
 
     private static readonly InvariantCase[] Cases =
     [
@@ -21,52 +21,52 @@ public class RingInvariantTests
         new("I2", script => DeliverTimes(script, 1), script => DeliverTimes(script, 2)),
         new("I3", script => LateDelivery(script, isBeforeTheNextView: true), script => LateDelivery(script, isBeforeTheNextView: false)),
         new("I4", script => OrderedBy(script, senderStayed: true), script => OrderedBy(script, senderStayed: false)),
-        new("I5", script => WithHash(script, null), script => WithHash(script, 5)),
+        new("I5", script => DeliverWithPayloadHash(script, null), script => DeliverWithPayloadHash(script, 5)),
         new("I6", script => DeliverFromThirdNode(script, isMember: true), script => DeliverFromThirdNode(script, isMember: false)),
         new("I7", script => InstallSameViewId(script, isSameSet: true), script => InstallSameViewId(script, isSameSet: false)),
-        new("I8", script => script.Form(A, script.StartNode(1)), WithoutSelf),
-        new("I9", script => Alternate(script, withTransitional: true), script => Alternate(script, withTransitional: false)),
+        new("I8", script => script.FormView(RingA, script.StartNode(1)), BuildViewWithoutSelf),
+        new("I9", script => BuildAlternatingViewHistory(script, withTransitional: true), script => BuildAlternatingViewHistory(script, withTransitional: false)),
         new("I10", script => TransitionalMembership(script, isAccurate: true), script => TransitionalMembership(script, isAccurate: false)),
-        new("I11", script => Restart(script, B), script => Restart(script, A)),
+        new("I11", script => Restart(script, RingB), script => Restart(script, RingA)),
         new("I12", script => InstallTwice(script, inOneOrder: true), script => InstallTwice(script, inOneOrder: false), "I11", "I16"),
         new("I13", script => InstallFirstView(script, onAllMembers: true), script => InstallFirstView(script, onAllMembers: false)),
         new("I14", script => FinalViews(script, inOneView: true), script => FinalViews(script, inOneView: false)),
         new("I15", script => StableView(script, untilTheEnd: true), script => StableView(script, untilTheEnd: false)),
         new("I16", script => TransitionalViewPosition(script, atSamePosition: true), script => TransitionalViewPosition(script, atSamePosition: false)),
         new("I17", script => TwoMessages(script, 1, 2), script => TwoMessages(script, 2, 1)),
-        new("I18", script => Gap(script, DeliveryLevel.Agreed, skip: false), script => Gap(script, DeliveryLevel.Agreed, skip: true)),
+        new("I18", script => BuildDeliveryGapHistory(script, DeliveryLevel.Agreed, skip: false), script => BuildDeliveryGapHistory(script, DeliveryLevel.Agreed, skip: true)),
         new("I19", script => TransitionalGap(script, senderInTransitional: false), script => TransitionalGap(script, senderInTransitional: true)),
-        new("I20", script => Fifo(script, 1, 2), script => Fifo(script, 1, 3)),
-        new("I21", script => Causal(script, senderInTransitional: false), script => Causal(script, senderInTransitional: true)),
-        new("I22", script => OwnMessage(script, delivered: true), script => OwnMessage(script, delivered: false)),
+        new("I20", script => BuildFifoOrderHistory(script, 1, 2), script => BuildFifoOrderHistory(script, 1, 3)),
+        new("I21", script => BuildCausalOrderHistory(script, senderInTransitional: false), script => BuildCausalOrderHistory(script, senderInTransitional: true)),
+        new("I22", script => BuildSelfDeliveryHistory(script, delivered: true), script => BuildSelfDeliveryHistory(script, delivered: false)),
         new("I23", script => DeliveryAmongSurvivors(script, both: true), script => DeliveryAmongSurvivors(script, both: false)),
         new("I24", script => AcceptedMessage(script, delivered: true), script => AcceptedMessage(script, delivered: false)),
         new("I25", script => DeliveryAcrossPartition(script, DeliveryLevel.Agreed), script => DeliveryAcrossPartition(script, DeliveryLevel.Safe)),
         new("I26", script => SafeBeforeInstall(script, installed: true), script => SafeBeforeInstall(script, installed: false)),
-        new("I27", script => Gap(script, DeliveryLevel.Safe, skip: false), script => Gap(script, DeliveryLevel.Safe, skip: true)),
-        new("I28", script => Obligation(script, kept: true), script => Obligation(script, kept: false)),
+        new("I27", script => BuildDeliveryGapHistory(script, DeliveryLevel.Safe, skip: false), script => BuildDeliveryGapHistory(script, DeliveryLevel.Safe, skip: true)),
+        new("I28", script => BuildObligationSetHistory(script, kept: true), script => BuildObligationSetHistory(script, kept: false)),
     ];
 
-    public static TheoryData<string> Ids => new(Cases.Select(rule => rule.Id));
+    public static TheoryData<string> InvariantIds => new(Cases.Select(rule => rule.Id));
 
     [Theory]
-    [MemberData(nameof(Ids))]
+    [MemberData(nameof(InvariantIds))]
     public void Valid_history_is_accepted(string id)
     {
         var script = new HistoryBuilder();
 
-        Find(id).Good(script);
+        Find(id).BuildValidHistory(script);
 
         Assert.Empty(script.Checker.Violations);
     }
 
     [Theory]
-    [MemberData(nameof(Ids))]
+    [MemberData(nameof(InvariantIds))]
     public void Invalid_history_violates_only_the_expected_invariants(string id)
     {
         var script = new HistoryBuilder();
 
-        Find(id).Bad(script);
+        Find(id).BuildInvalidHistory(script);
 
         Assert.Contains(script.Checker.Violations, violation => violation.Id == id);
         Assert.All(script.Checker.Violations, violation => Assert.Contains(violation.Id, Find(id).Implied.Append(id)));
@@ -81,7 +81,7 @@ public class RingInvariantTests
     private static (int P, int Q) FormPair(HistoryBuilder script)
     {
         var pair = (script.StartNode(1), script.StartNode(2));
-        script.Form(A, pair.Item1, pair.Item2);
+        script.FormView(RingA, pair.Item1, pair.Item2);
         return pair;
     }
 
@@ -89,7 +89,7 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         for (var i = 0; i < sends; i++) script.Send(p);
-        script.Deliver(q, A, 1, p, 1);
+        script.Deliver(q, RingA, 1, p, 1);
         script.Finish();
     }
 
@@ -97,7 +97,7 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         var counter = script.Send(p);
-        for (var i = 0; i < times; i++) script.Deliver(q, A, 1, p, counter);
+        for (var i = 0; i < times; i++) script.Deliver(q, RingA, 1, p, counter);
         script.Finish();
     }
 
@@ -106,27 +106,27 @@ public class RingInvariantTests
         var (p, q) = FormPair(script);
         var counter = script.Send(p);
         script.Crash(p);
-        script.InstallTransitional(q, B, A, q);
-        if (isBeforeTheNextView) script.Deliver(q, A, 1, p, counter);
-        script.InstallRegular(q, B, q);
-        if (!isBeforeTheNextView) script.Deliver(q, A, 1, p, counter);
+        script.InstallTransitional(q, RingB, RingA, q);
+        if (isBeforeTheNextView) script.Deliver(q, RingA, 1, p, counter);
+        script.InstallRegular(q, RingB, q);
+        if (!isBeforeTheNextView) script.Deliver(q, RingA, 1, p, counter);
         script.Finish();
     }
 
     private static void OrderedBy(HistoryBuilder script, bool senderStayed)
     {
         var (p, q) = FormPair(script);
-        if (!senderStayed) script.MoveToRing(p, A, B, [p], [p]);
+        if (!senderStayed) script.MoveToRing(p, RingA, RingB, [p], [p]);
         var counter = script.Send(p);
-        if (senderStayed) script.Deliver(p, A, 1, p, counter);
-        script.Deliver(q, A, 1, p, counter);
+        if (senderStayed) script.Deliver(p, RingA, 1, p, counter);
+        script.Deliver(q, RingA, 1, p, counter);
         script.Finish();
     }
 
-    private static void WithHash(HistoryBuilder script, ulong? hash)
+    private static void DeliverWithPayloadHash(HistoryBuilder script, ulong? hash)
     {
         var (p, q) = FormPair(script);
-        script.Deliver(q, A, 1, p, script.Send(p), hash);
+        script.Deliver(q, RingA, 1, p, script.Send(p), hash);
         script.Finish();
     }
 
@@ -134,35 +134,35 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         var other = script.StartNode(3);
-        script.Form(B, other);
+        script.FormView(RingB, other);
         var counter = script.Send(other);
-        if (isMember) script.Deliver(other, B, 1, other, counter);
-        else script.Deliver(q, A, 1, other, counter);
+        if (isMember) script.Deliver(other, RingB, 1, other, counter);
+        else script.Deliver(q, RingA, 1, other, counter);
         script.Finish();
     }
 
     private static void InstallSameViewId(HistoryBuilder script, bool isSameSet)
     {
         var (p, q, other) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
-        script.InstallRegular(p, A, p, q);
-        if (isSameSet) script.InstallRegular(q, A, p, q);
-        else script.InstallRegular(q, A, p, q, other);
+        script.InstallRegular(p, RingA, p, q);
+        if (isSameSet) script.InstallRegular(q, RingA, p, q);
+        else script.InstallRegular(q, RingA, p, q, other);
         script.Finish();
     }
 
-    private static void WithoutSelf(HistoryBuilder script)
+    private static void BuildViewWithoutSelf(HistoryBuilder script)
     {
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.InstallRegular(p, A, q);
+        script.InstallRegular(p, RingA, q);
         script.Finish();
     }
 
-    private static void Alternate(HistoryBuilder script, bool withTransitional)
+    private static void BuildAlternatingViewHistory(HistoryBuilder script, bool withTransitional)
     {
         var p = script.StartNode(1);
-        script.Form(A, p);
-        if (withTransitional) script.InstallTransitional(p, B, A, p);
-        script.Form(B, p);
+        script.FormView(RingA, p);
+        if (withTransitional) script.InstallTransitional(p, RingB, RingA, p);
+        script.FormView(RingB, p);
         script.Finish();
     }
 
@@ -170,16 +170,16 @@ public class RingInvariantTests
     {
         // q reaches ring C through a ring of its own that p was never in, so q must not be in p's transitional view.
         var (p, q) = FormPair(script);
-        script.MoveToRing(q, A, B2, [q], [q]);
-        script.MoveToRing(q, B2, C, [q], [p, q]);
-        script.MoveToRing(p, A, C, isAccurate ? [p] : [p, q], [p, q]);
+        script.MoveToRing(q, RingA, RingB2, [q], [q]);
+        script.MoveToRing(q, RingB2, RingC, [q], [p, q]);
+        script.MoveToRing(p, RingA, RingC, isAccurate ? [p] : [p, q], [p, q]);
         script.Finish();
     }
 
     private static void Restart(HistoryBuilder script, RingId second)
     {
         var p = script.StartNode(1);
-        script.Form(A, p);
+        script.FormView(RingA, p);
         script.Crash(p);
         var again = script.StartNode(1, incarnation: 2);
         script.InstallRegular(again, new RingId(second.Representative, second.Sequence, 9UL << 32), again);
@@ -189,28 +189,28 @@ public class RingInvariantTests
     private static void InstallTwice(HistoryBuilder script, bool inOneOrder)
     {
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.InstallRegular(p, A, p, q);
-        script.MoveToRing(p, A, B, inOneOrder ? [p, q] : [p], [p, q]);
-        script.InstallRegular(q, inOneOrder ? A : B, p, q);
-        if (inOneOrder) script.MoveToRing(q, A, B, [p, q], [p, q]);
-        else script.MoveToRing(q, B, A, [q], [p, q]);
+        script.InstallRegular(p, RingA, p, q);
+        script.MoveToRing(p, RingA, RingB, inOneOrder ? [p, q] : [p], [p, q]);
+        script.InstallRegular(q, inOneOrder ? RingA : RingB, p, q);
+        if (inOneOrder) script.MoveToRing(q, RingA, RingB, [p, q], [p, q]);
+        else script.MoveToRing(q, RingB, RingA, [q], [p, q]);
         script.Finish();
     }
 
     private static void InstallFirstView(HistoryBuilder script, bool onAllMembers)
     {
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.InstallRegular(p, A, p, q);
-        if (onAllMembers) script.InstallRegular(q, A, p, q);
+        script.InstallRegular(p, RingA, p, q);
+        if (onAllMembers) script.InstallRegular(q, RingA, p, q);
         script.FinishQuiesced();
     }
 
     private static void FinalViews(HistoryBuilder script, bool inOneView)
     {
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        if (inOneView) script.Form(A, p, q);
-        else script.Form(A, p);
-        if (!inOneView) script.Form(B2, q);
+        if (inOneView) script.FormView(RingA, p, q);
+        else script.FormView(RingA, p);
+        if (!inOneView) script.FormView(RingB2, q);
         script.FinishQuiesced(null, [[p, q]]);
     }
 
@@ -218,7 +218,7 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         var since = script.Now;
-        if (!untilTheEnd) foreach (var node in (int[])[p, q]) script.MoveToRing(node, A, B, [p, q], [p, q]);
+        if (!untilTheEnd) foreach (var node in (int[])[p, q]) script.MoveToRing(node, RingA, RingB, [p, q], [p, q]);
         script.FinishQuiesced(since);
     }
 
@@ -226,12 +226,12 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         var counter = script.Send(p);
-        script.Deliver(p, A, 1, p, counter);
-        if (atSamePosition) script.Deliver(q, A, 1, p, counter);
-        script.InstallTransitional(p, B, A, p, q);
-        script.InstallTransitional(q, B, A, p, q);
-        if (!atSamePosition) script.Deliver(q, A, 1, p, counter);
-        script.Form(B, p, q);
+        script.Deliver(p, RingA, 1, p, counter);
+        if (atSamePosition) script.Deliver(q, RingA, 1, p, counter);
+        script.InstallTransitional(p, RingB, RingA, p, q);
+        script.InstallTransitional(q, RingB, RingA, p, q);
+        if (!atSamePosition) script.Deliver(q, RingA, 1, p, counter);
+        script.FormView(RingB, p, q);
         script.Finish();
     }
 
@@ -240,20 +240,20 @@ public class RingInvariantTests
         var (p, q) = FormPair(script);
         script.Send(p);
         script.Send(q);
-        script.Deliver(q, A, first, p, 1);
-        script.Deliver(q, A, second, q, 1);
+        script.Deliver(q, RingA, first, p, 1);
+        script.Deliver(q, RingA, second, q, 1);
         script.Finish();
     }
 
-    private static void Gap(HistoryBuilder script, DeliveryLevel level, bool skip)
+    private static void BuildDeliveryGapHistory(HistoryBuilder script, DeliveryLevel level, bool skip)
     {
         var (p, q) = FormPair(script);
         script.Send(p, level);
         script.Send(q);
-        script.Deliver(p, A, 1, p, 1);
-        script.Deliver(p, A, 2, q, 1);
-        if (!skip) script.Deliver(q, A, 1, p, 1);
-        script.Deliver(q, A, 2, q, 1);
+        script.Deliver(p, RingA, 1, p, 1);
+        script.Deliver(p, RingA, 2, q, 1);
+        if (!skip) script.Deliver(q, RingA, 1, p, 1);
+        script.Deliver(q, RingA, 2, q, 1);
         script.Finish();
     }
 
@@ -261,53 +261,53 @@ public class RingInvariantTests
     {
         // p sends message 1 and q sends message 2. r delivers both, but q moves to the next ring without message 1.
         var (p, q, r) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
-        script.Form(A, p, q, r);
+        script.FormView(RingA, p, q, r);
         script.Send(p);
         script.Send(q);
-        script.Deliver(r, A, 1, p, 1);
-        script.Deliver(r, A, 2, q, 1);
+        script.Deliver(r, RingA, 1, p, 1);
+        script.Deliver(r, RingA, 2, q, 1);
         script.Crash(p);
         script.Crash(r);
-        script.InstallTransitional(q, B, A, senderInTransitional ? [p, q] : [q]);
-        script.Deliver(q, A, 2, q, 1);
-        script.InstallRegular(q, B, senderInTransitional ? [p, q] : [q]);
+        script.InstallTransitional(q, RingB, RingA, senderInTransitional ? [p, q] : [q]);
+        script.Deliver(q, RingA, 2, q, 1);
+        script.InstallRegular(q, RingB, senderInTransitional ? [p, q] : [q]);
         script.Finish();
     }
 
-    private static void Fifo(HistoryBuilder script, ulong first, ulong second)
+    private static void BuildFifoOrderHistory(HistoryBuilder script, ulong first, ulong second)
     {
         var (p, q) = FormPair(script);
         for (var i = 0; i < 3; i++) script.Send(p);
-        script.Deliver(q, A, 1, p, first);
-        script.Deliver(q, A, 2, p, second);
+        script.Deliver(q, RingA, 1, p, first);
+        script.Deliver(q, RingA, 2, p, second);
         script.Finish();
     }
 
-    private static void Causal(HistoryBuilder script, bool senderInTransitional)
+    private static void BuildCausalOrderHistory(HistoryBuilder script, bool senderInTransitional)
     {
         // s sends message 1, which p delivers. p replies in ring C, where q delivers the reply without having delivered message 1.
         var (p, q, s) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
-        script.Form(A, p, q, s);
+        script.FormView(RingA, p, q, s);
         script.Send(s);
-        script.Deliver(p, A, 1, s, 1);
+        script.Deliver(p, RingA, 1, s, 1);
         script.Crash(s);
-        script.MoveToRing(p, A, B, [p], [p]);
-        script.MoveToRing(q, A, B2, senderInTransitional ? [q, s] : [q], senderInTransitional ? [q, s] : [q]);
-        script.MoveToRing(p, B, C, [p], [p, q]);
-        script.MoveToRing(q, B2, C, [q], [p, q]);
+        script.MoveToRing(p, RingA, RingB, [p], [p]);
+        script.MoveToRing(q, RingA, RingB2, senderInTransitional ? [q, s] : [q], senderInTransitional ? [q, s] : [q]);
+        script.MoveToRing(p, RingB, RingC, [p], [p, q]);
+        script.MoveToRing(q, RingB2, RingC, [q], [p, q]);
         script.Send(p);
-        script.Deliver(q, C, 1, p, 1);
+        script.Deliver(q, RingC, 1, p, 1);
         script.Finish();
     }
 
-    private static void OwnMessage(HistoryBuilder script, bool delivered)
+    private static void BuildSelfDeliveryHistory(HistoryBuilder script, bool delivered)
     {
         var (p, q) = FormPair(script);
         script.Send(p);
-        script.Deliver(q, A, 1, p, 1);
-        script.InstallTransitional(p, B, A, p);
-        if (delivered) script.Deliver(p, A, 1, p, 1);
-        script.InstallRegular(p, B, p);
+        script.Deliver(q, RingA, 1, p, 1);
+        script.InstallTransitional(p, RingB, RingA, p);
+        if (delivered) script.Deliver(p, RingA, 1, p, 1);
+        script.InstallRegular(p, RingB, p);
         script.Finish();
     }
 
@@ -315,13 +315,13 @@ public class RingInvariantTests
     {
         // The sender has crashed. The members of one transitional view must either all deliver its message or all skip it.
         var (p, q, s) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
-        script.Form(A, p, q, s);
+        script.FormView(RingA, p, q, s);
         script.Send(s);
         script.Crash(s);
-        script.Deliver(p, A, 1, s, 1);
-        if (both) script.Deliver(q, A, 1, s, 1);
-        script.MoveToRing(p, A, B, [p, q], [p, q]);
-        script.MoveToRing(q, A, B, [p, q], [p, q]);
+        script.Deliver(p, RingA, 1, s, 1);
+        if (both) script.Deliver(q, RingA, 1, s, 1);
+        script.MoveToRing(p, RingA, RingB, [p, q], [p, q]);
+        script.MoveToRing(q, RingA, RingB, [p, q], [p, q]);
         script.Finish();
     }
 
@@ -329,7 +329,7 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         script.Send(p);
-        if (delivered) foreach (var node in (int[])[p, q]) script.Deliver(node, A, 1, p, 1);
+        if (delivered) foreach (var node in (int[])[p, q]) script.Deliver(node, RingA, 1, p, 1);
         script.FinishQuiesced();
     }
 
@@ -337,34 +337,34 @@ public class RingInvariantTests
     {
         var (p, q) = FormPair(script);
         script.Send(p, level);
-        script.Deliver(p, A, 1, p, 1);
-        script.MoveToRing(q, A, B2, [q], [q]);
+        script.Deliver(p, RingA, 1, p, 1);
+        script.MoveToRing(q, RingA, RingB2, [q], [q]);
         script.Finish();
     }
 
     private static void SafeBeforeInstall(HistoryBuilder script, bool installed)
     {
         var (p, q) = (script.StartNode(1), script.StartNode(2));
-        script.InstallRegular(p, A, p, q);
-        if (installed) script.InstallRegular(q, A, p, q);
+        script.InstallRegular(p, RingA, p, q);
+        if (installed) script.InstallRegular(q, RingA, p, q);
         script.Send(p, DeliveryLevel.Safe);
-        script.Deliver(p, A, 1, p, 1);
+        script.Deliver(p, RingA, 1, p, 1);
         script.Finish();
     }
 
-    private static void Obligation(HistoryBuilder script, bool kept)
+    private static void BuildObligationSetHistory(HistoryBuilder script, bool kept)
     {
         // p completes the recovery with q and delivers the message from the crashed node s. The recovery fails on q, which continues alone.
         var (p, q, s) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
-        script.Form(A, p, q, s);
+        script.FormView(RingA, p, q, s);
         script.Send(s);
         script.Crash(s);
-        script.InstallTransitional(p, B, A, p, q);
-        script.Deliver(p, A, 1, s, 1);
-        script.InstallRegular(p, B, p, q);
-        script.InstallTransitional(q, B2, A, q);
-        if (kept) script.Deliver(q, A, 1, s, 1);
-        script.InstallRegular(q, B2, q);
+        script.InstallTransitional(p, RingB, RingA, p, q);
+        script.Deliver(p, RingA, 1, s, 1);
+        script.InstallRegular(p, RingB, p, q);
+        script.InstallTransitional(q, RingB2, RingA, q);
+        if (kept) script.Deliver(q, RingA, 1, s, 1);
+        script.InstallRegular(q, RingB2, q);
         script.Finish();
     }
 }

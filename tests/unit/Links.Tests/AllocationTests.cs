@@ -5,36 +5,36 @@ namespace Membership.Links.Tests;
 /// <summary>Tests that sending and receiving packets with the production ciphers allocates no memory.</summary>
 public sealed class AllocationTests
 {
-    private static readonly LinkId A = new(0);
+    private static readonly LinkId LinkA = new(0);
 
     [Fact]
     public void Sending_and_receiving_datagrams_allocates_nothing()
     {
-        using var cluster = new TestCluster(2, ciphers: new AesGcmSuite()).Settle();
+        using var cluster = new TestCluster(2, ciphers: new AesGcmSuite()).StartAndWaitUntilConnected();
         var wire = new DirectConnection(cluster[2].Links, cluster[1].Id);
-        var frame = SendTests.Bytes(1300);
+        var frame = SendTests.CreatePayload(1300);
         var now = cluster.Now;
         Exchange(cluster, wire, frame, ref now, 1000);
 
-        var allocated = Allocations.Measure(() => Exchange(cluster, wire, frame, ref now, 3500));
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() => Exchange(cluster, wire, frame, ref now, 3500));
 
         Assert.Equal(0, allocated);
-        Assert.Equal(2 * (1000 + (Allocations.Rounds * 3500)), wire.Received);
+        Assert.Equal(2 * (1000 + (AllocationMeter.RoundCount * 3500)), wire.ReceivedCount);
     }
 
     [Fact]
     public void Dropping_replayed_or_corrupted_datagrams_allocates_nothing()
     {
         using var cluster = new TestCluster(2, ciphers: new AesGcmSuite());
-        cluster.Recording = [];
-        cluster.Settle();
-        var recorded = cluster.Recording.Where(packet => packet.To == cluster[1].Id).Select(packet => packet.Bytes).ToArray();
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        var recorded = cluster.RecordedPackets.Where(packet => packet.To == cluster[1].Id).Select(packet => packet.Bytes).ToArray();
         var links = cluster[1].Links;
         var random = new Random(1);
         var bytes = new byte[9000];
         InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000);
 
-        var allocated = Allocations.Measure(() => InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000));
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() => InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000));
 
         Assert.Equal(0, allocated);
     }
@@ -62,7 +62,7 @@ public sealed class AllocationTests
             if (original[1] == 0) continue; // skip handshakes, because an unmodified one may trigger a reply
             original.CopyTo(bytes, 0);
             if (i % 2 == 0) bytes[random.Next(original.Length)] ^= 1;
-            links.OnDatagram(cluster.Now, A, new NodeId(2), bytes.AsSpan(0, original.Length), NullLinkEffects.Instance);
+            links.OnDatagram(cluster.Now, LinkA, new NodeId(2), bytes.AsSpan(0, original.Length), NullLinkEffects.Instance);
         }
     }
 
@@ -71,7 +71,7 @@ public sealed class AllocationTests
     {
         public Instant Now { get; set; }
 
-        public int Received { get; private set; }
+        public int ReceivedCount { get; private set; }
 
         public override void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
         {
@@ -79,7 +79,7 @@ public sealed class AllocationTests
                 receiver.OnDatagram(Now, link, sender, datagrams[at..Math.Min(datagrams.Length, at + segmentBytes)], this);
         }
 
-        public override void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => Received++;
+        public override void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => ReceivedCount++;
     }
 
     private class NullLinkEffects : ILinkEffects
@@ -90,15 +90,15 @@ public sealed class AllocationTests
         {
         }
 
-        public virtual void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
+        public virtual void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
         {
         }
 
-        public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason)
+        public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason)
         {
         }
 
-        public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears)
+        public void PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears)
         {
         }
 
@@ -110,7 +110,7 @@ public sealed class AllocationTests
         {
         }
 
-        public void Incompatible(NodeId peer, string local, string remote)
+        public void IncompatiblePeerDetected(NodeId peer, string local, string remote)
         {
         }
     }

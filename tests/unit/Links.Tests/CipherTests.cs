@@ -18,12 +18,12 @@ public sealed class CipherTests
     public void AES_GCM_matches_the_test_vectors_of_the_specification(CipherBackend backend)
     {
         // McGrew and Viega, "The Galois/Counter Mode of Operation", test cases 13, 14 and 16 (also in NIST's CAVP set).
-        AssertTestVector(Suite(backend), SealAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", "", "530f8afbc74536b9a963b4f1c4cb738b");
+        AssertTestVector(Suite(backend), AeadAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", "", "530f8afbc74536b9a963b4f1c4cb738b");
         AssertTestVector(
-            Suite(backend), SealAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", new string('0', 32),
+            Suite(backend), AeadAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", new string('0', 32),
             "cea7403d4d606b6e074ec5d3baf39d18" + "d0d1c8a799996bf0265b98b5d48ab919");
         AssertTestVector(
-            Suite(backend), SealAlgorithm.AesGcm,
+            Suite(backend), AeadAlgorithm.AesGcm,
             "feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308", "cafebabefacedbaddecaf888", "feedfacedeadbeeffeedfacedeadbeefabaddad2",
             "d9313225f88406e5a55909c5aff5269a86a7a9531534f7da2e4c303d8a318a721c3c0c95956809532fcf0e2449a6b525b16aedf5aa0de657ba637b39",
             "522dc1f099567d07f47f37a32a84427d643a8cdcbfe5c0c97598a2bd2555d1aa8cb08e48590dbb3da7b08b1056828838c5f61e6393ba7a0abcc9f662"
@@ -36,7 +36,7 @@ public sealed class CipherTests
     public void ChaCha20_Poly1305_matches_the_test_vector_of_RFC_8439(CipherBackend backend)
     {
         var text = Encoding.ASCII.GetBytes("Ladies and Gentlemen of the class of '99: If I could offer you only one tip for the future, sunscreen would be it.");
-        using var cipher = Suite(backend).Create([.. Enumerable.Range(0x80, 32).Select(b => (byte)b)], SealAlgorithm.ChaCha20Poly1305);
+        using var cipher = Suite(backend).Create([.. Enumerable.Range(0x80, 32).Select(b => (byte)b)], AeadAlgorithm.ChaCha20Poly1305);
         var sealedBytes = new byte[text.Length + ICipher.TagBytes];
 
         cipher.Seal(Convert.FromHexString("070000004041424344454647"), Convert.FromHexString("50515253c0c1c2c3c4c5c6c7"), text, sealedBytes);
@@ -53,25 +53,25 @@ public sealed class CipherTests
     [Fact]
     public void Host_without_AES_instructions_prefers_ChaCha20_Poly1305()
     {
-        Assert.Equal(SealAlgorithm.ChaCha20Poly1305, new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: false).Preferred);
+        Assert.Equal(AeadAlgorithm.ChaCha20Poly1305, new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: false).PreferredAlgorithm);
     }
 
     [Theory]
-    [InlineData(CipherBackend.LibCrypto, SealAlgorithm.AesGcm)]
-    [InlineData(CipherBackend.LibCrypto, SealAlgorithm.ChaCha20Poly1305)]
-    [InlineData(CipherBackend.Framework, SealAlgorithm.AesGcm)]
-    [InlineData(CipherBackend.Framework, SealAlgorithm.ChaCha20Poly1305)]
-    public void Every_flipped_bit_fails_authentication_without_allocating(CipherBackend backend, SealAlgorithm algorithm)
+    [InlineData(CipherBackend.LibCrypto, AeadAlgorithm.AesGcm)]
+    [InlineData(CipherBackend.LibCrypto, AeadAlgorithm.ChaCha20Poly1305)]
+    [InlineData(CipherBackend.Framework, AeadAlgorithm.AesGcm)]
+    [InlineData(CipherBackend.Framework, AeadAlgorithm.ChaCha20Poly1305)]
+    public void Every_flipped_bit_fails_authentication_without_allocating(CipherBackend backend, AeadAlgorithm algorithm)
     {
-        using var cipher = Suite(backend).Create(TestCluster.Key(7), algorithm);
+        using var cipher = Suite(backend).Create(TestCluster.CreateKey(7), algorithm);
         AssertEveryFlippedBitIsRejected(cipher);
     }
 
     [Fact]
     public void Simulation_cipher_rejects_flipped_bits_and_wrong_keys()
     {
-        using var cipher = new KeyedHashSuite().Create(TestCluster.Key(7));
-        using var other = new KeyedHashSuite().Create(TestCluster.Key(8));
+        using var cipher = new KeyedHashSuite().Create(TestCluster.CreateKey(7));
+        using var other = new KeyedHashSuite().Create(TestCluster.CreateKey(8));
         var sealedBytes = new byte[50 + ICipher.TagBytes];
         cipher.Seal(new byte[12], [], new byte[50], sealedBytes);
 
@@ -85,8 +85,8 @@ public sealed class CipherTests
     {
         foreach (ICipherSuite suite in new ICipherSuite[] { Suite(CipherBackend.LibCrypto), Suite(CipherBackend.Framework), new KeyedHashSuite() })
         {
-            using var cipher = suite.Create(TestCluster.Key(7));
-            var text = SendTests.Bytes(1000);
+            using var cipher = suite.Create(TestCluster.CreateKey(7));
+            var text = SendTests.CreatePayload(1000);
             var inPlace = new byte[1000 + ICipher.TagBytes];
             var separateBuffer = new byte[1000 + ICipher.TagBytes];
             text.CopyTo(inPlace, 0);
@@ -101,14 +101,14 @@ public sealed class CipherTests
     [Fact]
     public void Disposing_zeroes_the_key()
     {
-        var cipher = new LibCryptoCipher(LibCrypto.Instance!, TestCluster.Key(7), SealAlgorithm.AesGcm); // not null: libcrypto is installed on every test host
+        var cipher = new LibCryptoCipher(LibCrypto.Instance!, TestCluster.CreateKey(7), AeadAlgorithm.AesGcm); // not null: libcrypto is installed on every test host
         cipher.Dispose();
         Assert.Equal(-1, cipher.KeyMemory.IndexOfAnyExcept((byte)0));
     }
 
     private static AesGcmSuite Suite(CipherBackend backend) => new(backend == CipherBackend.LibCrypto ? LibCrypto.Instance : null, hasAesInstructions: true);
 
-    private static void AssertTestVector(AesGcmSuite suite, SealAlgorithm algorithm, string key, string nonce, string associated, string text, string expected)
+    private static void AssertTestVector(AesGcmSuite suite, AeadAlgorithm algorithm, string key, string nonce, string associated, string text, string expected)
     {
         using var cipher = suite.Create(Convert.FromHexString(key), algorithm);
         var plain = Convert.FromHexString(text);
@@ -128,12 +128,12 @@ public sealed class CipherTests
         var associated = new byte[24];
         var sealedBytes = new byte[45 + ICipher.TagBytes];
         var opened = new byte[45];
-        cipher.Seal(nonce, associated, SendTests.Bytes(45), sealedBytes);
+        cipher.Seal(nonce, associated, SendTests.CreatePayload(45), sealedBytes);
         Assert.True(cipher.TryOpen(nonce, associated, sealedBytes, opened));
         Assert.Equal(0, CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened));   // warm-up: the first failed decryption in a process does one-time initialization
 
         var accepted = 0;
-        var allocated = Allocations.Measure(() => accepted += CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened)
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() => accepted += CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened)
             + CountAcceptedBitFlips(cipher, associated, nonce, associated, sealedBytes, opened) + CountAcceptedBitFlips(cipher, sealedBytes, nonce, associated, sealedBytes, opened));
 
         Assert.Equal(0, accepted);

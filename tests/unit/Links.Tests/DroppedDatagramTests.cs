@@ -4,10 +4,10 @@ namespace Membership.Links.Tests;
 public sealed class DroppedDatagramTests
 {
     private static readonly NodeId One = new(1), Two = new(2);
-    private static readonly LinkId A = new(0);
+    private static readonly LinkId LinkA = new(0);
 
     [Fact]
-    public void Datagram_without_a_body_is_dropped_as_too_short() => AssertDropped(DropReason.TooShort, bytes => bytes[..WireHeader.Overhead]);
+    public void Datagram_without_a_body_is_dropped_as_too_short() => AssertDropped(DropReason.TooShort, bytes => bytes[..WireHeader.HeaderAndTagBytes]);
 
     [Fact]
     public void Unknown_header_version_is_dropped() => AssertDropped(DropReason.UnknownVersion, bytes => WithByte(bytes, 0, 2));
@@ -51,51 +51,51 @@ public sealed class DroppedDatagramTests
     [Fact]
     public void Duplicate_datagram_is_dropped_as_replay()
     {
-        using var cluster = new TestCluster(3).Settle();
+        using var cluster = new TestCluster(3).StartAndWaitUntilConnected();
         var token = CaptureToken(cluster);
-        cluster.Inject(cluster[1], A, Two, token);
+        cluster.Inject(cluster[1], LinkA, Two, token);
 
-        cluster.Inject(cluster[1], A, Two, token);
+        cluster.Inject(cluster[1], LinkA, Two, token);
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.Replay));
-        Assert.Single(cluster[1].Received);
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Replay));
+        Assert.Single(cluster[1].ReceivedFrames);
     }
 
     [Fact]
     public void Token_received_on_another_link_is_dropped_as_wrong_target()
     {
-        using var cluster = new TestCluster(3, TestCluster.Options() with { LinkCount = 2 }).Settle();
+        using var cluster = new TestCluster(3, TestCluster.CreateDefaultOptions() with { LinkCount = 2 }).StartAndWaitUntilConnected();
 
         cluster.Inject(cluster[1], new LinkId(1), Two, CaptureToken(cluster));
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.WrongTarget));
-        Assert.Empty(cluster[1].Received);
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.WrongTarget));
+        Assert.Empty(cluster[1].ReceivedFrames);
     }
 
     [Fact]
     public void Token_redirected_to_another_node_is_dropped_as_wrong_target()
     {
-        using var cluster = new TestCluster(3).Settle();
+        using var cluster = new TestCluster(3).StartAndWaitUntilConnected();
 
-        cluster.Inject(cluster[3], A, Two, CaptureToken(cluster));
+        cluster.Inject(cluster[3], LinkA, Two, CaptureToken(cluster));
 
-        Assert.Equal(1, cluster[3].Links.Dropped(DropReason.WrongTarget));
-        Assert.Empty(cluster[3].Received);
+        Assert.Equal(1, cluster[3].Links.GetDropCount(DropReason.WrongTarget));
+        Assert.Empty(cluster[3].ReceivedFrames);
     }
 
     [Fact]
     public void Token_for_an_earlier_incarnation_is_dropped_as_wrong_target()
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
         cluster.ShouldDrop = packet => packet.To == Two; // node 2 does not learn of node 1's new incarnation
         cluster.Restart(cluster[1]);
         cluster.ShouldDrop = _ => false;
         var token = CaptureToken(cluster);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
-        cluster.Inject(cluster[1], A, Two, token);
+        cluster.Inject(cluster[1], LinkA, Two, token);
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.WrongTarget));
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.WrongTarget));
     }
 
     [Theory]
@@ -110,32 +110,32 @@ public sealed class DroppedDatagramTests
     [InlineData(16)]  // the first unassigned kind
     public void Authenticated_but_invalid_body_is_dropped_as_malformed(byte kind)
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
 
-        cluster.Inject(cluster[1], A, Two, new Forger(cluster, Two).Seal([kind, 1]));
+        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal([kind, 1]));
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.Malformed));
-        Assert.Equal(cluster.Table.All, cluster[1].Links.Reachable);
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Malformed));
+        Assert.Equal(cluster.Table.All, cluster[1].Links.ReachableNodes);
     }
 
     [Fact]
     public void Connectivity_report_with_unconfigured_nodes_is_dropped_as_malformed()
     {
-        using var cluster = new TestCluster(2, TestCluster.Options() with { WireVersionMax = 1 }).Settle();
+        using var cluster = new TestCluster(2, TestCluster.CreateDefaultOptions() with { WireVersionMax = 1 }).StartAndWaitUntilConnected();
 
-        cluster.Inject(cluster[1], A, Two, new Forger(cluster, Two).Seal(BitmaskHeartbeat(cluster, new NodeSet(ulong.MaxValue))));
+        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(BitmaskHeartbeat(cluster, new NodeSet(ulong.MaxValue))));
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.Malformed));
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Malformed));
     }
 
     [Fact]
     public void Bitmask_heartbeat_from_a_wire_version_2_peer_is_dropped_as_malformed()
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
 
-        cluster.Inject(cluster[1], A, Two, new Forger(cluster, Two).Seal(BitmaskHeartbeat(cluster, cluster.Table.All)));
+        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(BitmaskHeartbeat(cluster, cluster.Table.All)));
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.Malformed));
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Malformed));
     }
 
     [Theory]
@@ -147,35 +147,35 @@ public sealed class DroppedDatagramTests
     [InlineData("0201000100")]     // duplicate node
     [InlineData("0200000100")]     // node 0
     public void Malformed_node_list_is_rejected(string list) =>
-        Assert.False(NodeList.TryRead(Convert.FromHexString(list), new NodeTable([One, Two]), out _));
+        Assert.False(NodeListCodec.TryRead(Convert.FromHexString(list), new NodeTable([One, Two]), out _));
 
     [Fact]
     public void Node_list_longer_than_the_maximum_cluster_size_is_rejected()
     {
         byte[] list = [65, .. Enumerable.Range(1, 65).SelectMany(id => BitConverter.GetBytes((ushort)id))];
 
-        Assert.False(NodeList.TryRead(list, new NodeTable([One, Two]), out _));
+        Assert.False(NodeListCodec.TryRead(list, new NodeTable([One, Two]), out _));
     }
 
     [Fact]
     public void Unknown_nodes_in_a_node_list_are_ignored()
     {
         var theirs = new NodeTable([new NodeId(1), new NodeId(7), new NodeId(300), new NodeId(65535)]);
-        var bytes = new byte[NodeList.Bytes(theirs.All)];
-        NodeList.Write(bytes, theirs.All, theirs);
+        var bytes = new byte[NodeListCodec.GetEncodedBytes(theirs.All)];
+        NodeListCodec.Write(bytes, theirs.All, theirs);
         var mine = new NodeTable([new NodeId(2), new NodeId(7), new NodeId(65535)]);
 
-        Assert.True(NodeList.TryRead(bytes, mine, out var set));
+        Assert.True(NodeListCodec.TryRead(bytes, mine, out var set));
 
-        Assert.Equal([new NodeId(7), new NodeId(65535)], mine.Nodes(set));
+        Assert.Equal([new NodeId(7), new NodeId(65535)], mine.ToNodeIds(set));
     }
 
     private static byte[] BitmaskHeartbeat(TestCluster cluster, NodeSet row)
     {
-        var body = new byte[1 + BodyTarget.Bytes + ConnectivityReport.Bytes];
-        body[0] = (byte)BodyKind.Heartbeat;
-        new BodyTarget(One, cluster[1].Links.Incarnation.Short, A).Write(body.AsSpan(1));
-        new ConnectivityReport(99, true, 1, row, 1, 0, 0).Write(body.AsSpan(1 + BodyTarget.Bytes));
+        var body = new byte[1 + DatagramDestination.Bytes + ConnectivityReport.Bytes];
+        body[0] = (byte)DatagramBodyKind.Heartbeat;
+        new DatagramDestination(One, cluster[1].Links.Incarnation.ShortId, LinkA).Write(body.AsSpan(1));
+        new ConnectivityReport(99, true, 1, row, 1, 0, 0).Write(body.AsSpan(1 + DatagramDestination.Bytes));
         return body;
     }
 
@@ -191,46 +191,46 @@ public sealed class DroppedDatagramTests
     [InlineData(0, 2, 18, 10)]       // the fragment has 9 bytes, but its header declares 10
     public void Fragment_with_an_inconsistent_header_is_dropped_as_bad_fragment(byte index, byte count, int frameBytes, int pieceBytes)
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
         var body = new byte[1 + FragmentHeader.Bytes + 9];
-        body[0] = (byte)BodyKind.Fragment;
+        body[0] = (byte)DatagramBodyKind.Fragment;
         new FragmentHeader(1, index, count, frameBytes, pieceBytes).Write(body.AsSpan(1));
 
-        cluster.Inject(cluster[1], A, Two, new Forger(cluster, Two).Seal(body));
+        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(body));
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.BadFragment));
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.BadFragment));
     }
 
     [Fact]
     public void Unsolicited_handshake_reply_is_dropped_as_unexpected()
     {
         using var cluster = new TestCluster(2);
-        cluster.Recording = [];
-        cluster.Settle();
-        var replies = cluster.Recording.Where(packet => packet.To == One && packet.Bytes[1] == 0).ToList();
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        var replies = cluster.RecordedPackets.Where(packet => packet.To == One && packet.Bytes[1] == 0).ToList();
 
         cluster.Restart(cluster[2]);
-        cluster.Run(TimeSpan.FromMilliseconds(5));
+        cluster.RunFor(TimeSpan.FromMilliseconds(5));
         foreach (var reply in replies) cluster.Inject(reply);
 
-        Assert.True(cluster[1].Links.Dropped(DropReason.UnexpectedHandshake) >= 1);
-        Assert.Equal(cluster.Table.All, cluster[1].Links.Reachable);
+        Assert.True(cluster[1].Links.GetDropCount(DropReason.UnexpectedHandshake) >= 1);
+        Assert.Equal(cluster.Table.All, cluster[1].Links.ReachableNodes);
     }
 
     [Fact]
     public void Replayed_hello_flood_gets_rate_limited_replies_without_amplification()
     {
         using var cluster = new TestCluster(2);
-        cluster.Recording = [];
-        cluster.Settle();
-        var hello = cluster.Recording.First(packet => packet.To == One && packet.Bytes[1] == 0);
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        var hello = cluster.RecordedPackets.First(packet => packet.To == One && packet.Bytes[1] == 0);
         cluster[1].Transmits.Clear();
 
         for (var i = 0; i < 10_000; i++) cluster.Inject(hello);
 
         Assert.InRange(cluster[1].Transmits.Count, 1, 20);
         Assert.All(cluster[1].Transmits, transmit => Assert.True(transmit.Bytes <= hello.Bytes.Length));
-        Assert.InRange(cluster[1].Links.Dropped(DropReason.UnexpectedHandshake), 9_900, 10_000);
+        Assert.InRange(cluster[1].Links.GetDropCount(DropReason.UnexpectedHandshake), 9_900, 10_000);
     }
 
     [Fact]
@@ -246,15 +246,15 @@ public sealed class DroppedDatagramTests
         using var cluster = new TestCluster(2);
         cluster.Configure(cluster[2], change);
         cluster.Start();
-        cluster.Run(TimeSpan.FromSeconds(70));
+        cluster.RunFor(TimeSpan.FromSeconds(70));
 
         foreach (var node in cluster.Nodes)
         {
-            Assert.True(node.Links.Dropped(DropReason.ConfigurationDiffers) > 2);
+            Assert.True(node.Links.GetDropCount(DropReason.ConfigurationDiffers) > 2);
             Assert.Equal(2, node.Incompatibilities.Count);
             Assert.Contains("0000000000abcdef", node.Incompatibilities[0].Mine + node.Incompatibilities[0].Theirs);
             Assert.NotEqual(node.Incompatibilities[0].Mine, node.Incompatibilities[0].Theirs);
-            Assert.Empty(node.Changes);
+            Assert.Empty(node.PeerStateChanges);
         }
     }
 
@@ -264,13 +264,13 @@ public sealed class DroppedDatagramTests
         using var cluster = new TestCluster(2);
         cluster.Configure(cluster[2], options => options with { WireVersionMin = 3, WireVersionMax = 4, ProductVersion = "0.9.0" });
         cluster.Start();
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
         Assert.Contains("1-2 (product 0.1.0)", Assert.Single(cluster[1].Incompatibilities).Mine);
         Assert.Contains("3-4 (product 0.9.0)", cluster[1].Incompatibilities[0].Theirs);
         Assert.Contains("1-2 (product 0.1.0)", Assert.Single(cluster[2].Incompatibilities).Theirs);
-        Assert.Empty(cluster[1].Changes);
-        Assert.Equal("0.9.0", cluster[1].Peer(2).ProductVersion);
+        Assert.Empty(cluster[1].PeerStateChanges);
+        Assert.Equal("0.9.0", cluster[1].GetPeerStatus(2).ProductVersion);
     }
 
     [Fact]
@@ -278,82 +278,82 @@ public sealed class DroppedDatagramTests
     {
         using var cluster = new TestCluster(2);
         cluster.Configure(cluster[2], options => options with { ProductVersion = "0.2.0" });
-        Assert.Equal("", cluster[1].Peer(2).ProductVersion);
-        cluster.Settle();
-        Assert.Equal(("0.2.0", "0.1.0"), (cluster[1].Peer(2).ProductVersion, cluster[2].Peer(1).ProductVersion));
+        Assert.Equal("", cluster[1].GetPeerStatus(2).ProductVersion);
+        cluster.StartAndWaitUntilConnected();
+        Assert.Equal(("0.2.0", "0.1.0"), (cluster[1].GetPeerStatus(2).ProductVersion, cluster[2].GetPeerStatus(1).ProductVersion));
 
         cluster.Restart(cluster[2], options => options with { ProductVersion = "0.3.0-rc.1" });
-        cluster.Run(TimeSpan.FromSeconds(2));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
 
-        Assert.Equal("0.3.0-rc.1", cluster[1].Peer(2).ProductVersion);
+        Assert.Equal("0.3.0-rc.1", cluster[1].GetPeerStatus(2).ProductVersion);
     }
 
     [Fact]
     public void Replaying_all_traffic_to_the_same_incarnations_has_no_effect()
     {
         using var cluster = new TestCluster(3);
-        cluster.Recording = [];
-        cluster.Settle();
-        cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.Bytes(50), cluster[2]);
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.CreatePayload(50), cluster[2]);
         cluster[2].Links.Leave(cluster.Now, cluster[2]);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
         cluster.Restart(cluster[2]);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
-        AssertReplayHasNoEffect(cluster, cluster.Recording);
+        AssertReplayHasNoEffect(cluster, cluster.RecordedPackets);
     }
 
     [Fact]
     public void Replaying_all_traffic_after_all_nodes_restarted_has_no_effect()
     {
         using var cluster = new TestCluster(3);
-        cluster.Recording = [];
-        cluster.Settle();
-        cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.Bytes(50), cluster[2]);
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.CreatePayload(50), cluster[2]);
         cluster[2].Links.Leave(cluster.Now, cluster[2]);
-        cluster.Run(TimeSpan.FromSeconds(1));
-        var recording = cluster.Recording;
-        cluster.Recording = null;
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var recording = cluster.RecordedPackets;
+        cluster.RecordedPackets = null;
         foreach (var node in cluster.Nodes) cluster.Restart(node);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
         AssertReplayHasNoEffect(cluster, recording);
-        Assert.All(cluster.Nodes, node => Assert.True(node.Links.Dropped(DropReason.StaleSession) > 10));
+        Assert.All(cluster.Nodes, node => Assert.True(node.Links.GetDropCount(DropReason.StaleSession) > 10));
     }
 
     [Fact]
     public void Replayed_traffic_does_not_make_a_dead_node_reachable()
     {
         using var cluster = new TestCluster(2);
-        cluster.Recording = [];
-        cluster.Settle();
-        var recording = cluster.Recording;
-        cluster.Recording = null;
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        var recording = cluster.RecordedPackets;
+        cluster.RecordedPackets = null;
         TestCluster.Kill(cluster[2]);
         cluster.Restart(cluster[1]);
-        cluster.Run(TimeSpan.FromSeconds(1));
-        cluster[1].Changes.Clear();
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster[1].PeerStateChanges.Clear();
 
         foreach (var packet in recording.Where(packet => packet.To == One)) cluster.Inject(packet);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
-        Assert.Empty(cluster[1].Changes);
-        Assert.Equal(NodeSet.Of(0), cluster[1].Links.Reachable);
+        Assert.Empty(cluster[1].PeerStateChanges);
+        Assert.Equal(NodeSet.FromPosition(0), cluster[1].Links.ReachableNodes);
     }
 
     [Fact]
     public void Forged_counter_does_not_advance_the_replay_window()
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
         var token = CaptureToken(cluster);
         var forged = (byte[])token.Clone();
         forged[15] = 0x80; // raises the counter to at least 2^63
 
-        cluster.Inject(cluster[1], A, Two, forged);
-        cluster.Inject(cluster[1], A, Two, token);
+        cluster.Inject(cluster[1], LinkA, Two, forged);
+        cluster.Inject(cluster[1], LinkA, Two, token);
 
-        Assert.Equal(1, cluster[1].Links.Dropped(DropReason.BadTag));
-        Assert.Single(cluster[1].Received);
+        Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.BadTag));
+        Assert.Single(cluster[1].ReceivedFrames);
     }
 
     [Fact]
@@ -361,17 +361,17 @@ public sealed class DroppedDatagramTests
     {
         foreach (var change in new Func<LinkOptions, LinkOptions>[]
         {
-            options => options with { Keys = [new ClusterKey(1, true, TestCluster.Key(2))] },
+            options => options with { Keys = [new ClusterKey(1, true, TestCluster.CreateKey(2))] },
             options => options with { ClusterName = "other" },
         })
         {
             using var cluster = new TestCluster(2, ciphers: new AesGcmSuite());
             cluster.Configure(cluster[2], change);
             cluster.Start();
-            cluster.Run(TimeSpan.FromSeconds(2));
+            cluster.RunFor(TimeSpan.FromSeconds(2));
 
-            Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
-            Assert.All(cluster.Nodes, node => Assert.True(node.Links.Dropped(DropReason.BadTag) > 4));
+            Assert.All(cluster.Nodes, node => Assert.Empty(node.PeerStateChanges));
+            Assert.All(cluster.Nodes, node => Assert.True(node.Links.GetDropCount(DropReason.BadTag) > 4));
         }
     }
 
@@ -379,16 +379,16 @@ public sealed class DroppedDatagramTests
     public void Mutated_and_random_datagrams_never_throw_change_peer_state_or_deliver_frames()
     {
         using var cluster = new TestCluster(3);
-        cluster.Recording = [];
-        cluster.Settle();
-        cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.Bytes(3000), cluster[2]);
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.CreatePayload(3000), cluster[2]);
         cluster[2].Links.Flush(cluster[2]);
-        cluster.Run(TimeSpan.FromMilliseconds(5)); // deliver the originals, so that an unchanged copy counts as a replay
-        var originals = cluster.Recording.Where(packet => packet.To == One).Select(packet => packet.Bytes).ToArray();
+        cluster.RunFor(TimeSpan.FromMilliseconds(5)); // deliver the originals, so that an unchanged copy counts as a replay
+        var originals = cluster.RecordedPackets.Where(packet => packet.To == One).Select(packet => packet.Bytes).ToArray();
         var random = new Random(20);
         var victim = cluster[1];
-        victim.Changes.Clear();
-        victim.Received.Clear();
+        victim.PeerStateChanges.Clear();
+        victim.ReceivedFrames.Clear();
 
         for (var i = 0; i < 200_000; i++)
         {
@@ -396,67 +396,67 @@ public sealed class DroppedDatagramTests
             var length = random.Next(3) == 0 ? random.Next(bytes.Length + 1) : bytes.Length;
             for (var flips = random.Next(4); flips >= 0; flips--) bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
             if (random.Next(50) == 0) random.NextBytes(bytes);
-            victim.Links.OnDatagram(cluster.Now, A, Two, bytes.AsSpan(0, length), victim);
+            victim.Links.OnDatagram(cluster.Now, LinkA, Two, bytes.AsSpan(0, length), victim);
         }
 
-        Assert.Empty(victim.Changes);
-        Assert.Empty(victim.Received);
+        Assert.Empty(victim.PeerStateChanges);
+        Assert.Empty(victim.ReceivedFrames);
     }
 
     [Fact]
     public void Authenticated_random_bodies_never_throw()
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
         var random = new Random(21);
-        var forger = new Forger(cluster, Two);
+        var forger = new DatagramForger(cluster, Two);
         for (var i = 0; i < 200_000; i++)
         {
             var body = new byte[1 + random.Next(60)];
             random.NextBytes(body);
             body[0] = (byte)random.Next(12);
-            if (body[0] == (byte)BodyKind.Leaving) body[0] = 0;
-            if (body.Length > 12 && random.Next(4) != 0) new BodyTarget(One, cluster[1].Links.Incarnation.Short, A).Write(body.AsSpan(1));
-            cluster[1].Links.OnDatagram(cluster.Now, A, Two, forger.Seal(body), cluster[1]);
-            if (i % 1000 == 0) cluster.Run(TimeSpan.FromMilliseconds(1));
+            if (body[0] == (byte)DatagramBodyKind.Leaving) body[0] = 0;
+            if (body.Length > 12 && random.Next(4) != 0) new DatagramDestination(One, cluster[1].Links.Incarnation.ShortId, LinkA).Write(body.AsSpan(1));
+            cluster[1].Links.OnDatagram(cluster.Now, LinkA, Two, forger.Seal(body), cluster[1]);
+            if (i % 1000 == 0) cluster.RunFor(TimeSpan.FromMilliseconds(1));
         }
 
-        cluster.Run(TimeSpan.FromSeconds(3));
+        cluster.RunFor(TimeSpan.FromSeconds(3));
 
-        Assert.True(cluster[1].Links.Dropped(DropReason.Malformed) > 1000);
-        Assert.True(cluster[1].Links.Dropped(DropReason.BadFragment) > 1000);
+        Assert.True(cluster[1].Links.GetDropCount(DropReason.Malformed) > 1000);
+        Assert.True(cluster[1].Links.GetDropCount(DropReason.BadFragment) > 1000);
     }
 
     private static void AssertDropped(DropReason reason, Func<byte[], byte[]> change) => AssertDropped(reason, change, Two);
 
     private static void AssertDropped(DropReason reason, Func<byte[], byte[]> change, NodeId? source)
     {
-        using var cluster = new TestCluster(3).Settle();
-        var before = cluster[1].Links.Dropped(reason);
+        using var cluster = new TestCluster(3).StartAndWaitUntilConnected();
+        var before = cluster[1].Links.GetDropCount(reason);
 
-        cluster.Inject(cluster[1], A, source, change(CaptureToken(cluster)));
+        cluster.Inject(cluster[1], LinkA, source, change(CaptureToken(cluster)));
 
-        Assert.Equal(before + 1, cluster[1].Links.Dropped(reason));
-        Assert.Empty(cluster[1].Received);
+        Assert.Equal(before + 1, cluster[1].Links.GetDropCount(reason));
+        Assert.Empty(cluster[1].ReceivedFrames);
     }
 
     private static void AssertReplayHasNoEffect(TestCluster cluster, IReadOnlyList<Packet> recording)
     {
         foreach (var node in cluster.Nodes)
         {
-            node.Changes.Clear();
+            node.PeerStateChanges.Clear();
             node.LinkChanges.Clear();
-            node.Received.Clear();
+            node.ReceivedFrames.Clear();
         }
 
         foreach (var packet in recording.ToArray()) cluster.Inject(packet);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
 
         foreach (var node in cluster.Nodes)
         {
-            Assert.Empty(node.Changes);
+            Assert.Empty(node.PeerStateChanges);
             Assert.Empty(node.LinkChanges);
-            Assert.Empty(node.Received);
-            Assert.Equal(cluster.Table.All, node.Links.Reachable);
+            Assert.Empty(node.ReceivedFrames);
+            Assert.Equal(cluster.Table.All, node.Links.ReachableNodes);
         }
     }
 
@@ -470,7 +470,7 @@ public sealed class DroppedDatagramTests
             token = packet.Bytes;
             return true;
         };
-        cluster[2].Links.SendTo(cluster.Now, One, SendTests.Bytes(64), cluster[2]);
+        cluster[2].Links.SendTo(cluster.Now, One, SendTests.CreatePayload(64), cluster[2]);
         cluster[2].Links.Flush(cluster[2]);
         cluster.ShouldDrop = drops;
         return token ?? throw new InvalidOperationException("node 2 sent no datagram to node 1");
@@ -484,25 +484,25 @@ public sealed class DroppedDatagramTests
     }
 
     /// <summary>Encrypts arbitrary datagram bodies, as a member that holds the cluster key could.</summary>
-    private sealed class Forger
+    private sealed class DatagramForger
     {
         private readonly NodeId _sender;
         private readonly IncarnationId _incarnation;
         private readonly ICipher _cipher;
         private ulong _counter = 1_000_000;
 
-        public Forger(TestCluster cluster, NodeId sender)
+        public DatagramForger(TestCluster cluster, NodeId sender)
         {
             _sender = sender;
             _incarnation = cluster[sender.Value].Links.Incarnation;
-            using var ring = new KeyRing([new ClusterKey(1, true, TestCluster.Key(1))], "test", new KeyedHashSuite());
-            _cipher = ring.CreateTrafficCipher(0, sender, _incarnation, A, SealAlgorithm.AesGcm);
+            using var ring = new KeyRing([new ClusterKey(1, true, TestCluster.CreateKey(1))], "test", new KeyedHashSuite());
+            _cipher = ring.CreateTrafficCipher(0, sender, _incarnation, LinkA, AeadAlgorithm.AesGcm);
         }
 
         public byte[] Seal(ReadOnlySpan<byte> body)
         {
-            var datagram = new byte[WireHeader.Overhead + body.Length];
-            var header = new WireHeader(1, WireClass.Sealed, 1, A, _sender, datagram.Length, ++_counter, _incarnation.Short);
+            var datagram = new byte[WireHeader.HeaderAndTagBytes + body.Length];
+            var header = new WireHeader(1, DatagramClass.Sealed, 1, LinkA, _sender, datagram.Length, ++_counter, _incarnation.ShortId);
             header.Write(datagram);
             var nonce = new byte[WireHeader.NonceBytes];
             header.WriteNonce(nonce);

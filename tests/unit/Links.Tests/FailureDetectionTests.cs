@@ -14,7 +14,7 @@ public sealed class FailureDetectionTests
 
         cluster.Start();
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.Reachable == cluster.Table.All), TimeSpan.FromMilliseconds(20)));
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(20)));
     }
 
     [Theory]
@@ -25,13 +25,13 @@ public sealed class FailureDetectionTests
         using var cluster = CreateRingCluster(8, linkDownMs);
         for (var victim = 3; victim <= 5; victim++)
         {
-            cluster.Run(TimeSpan.FromMilliseconds(1234));
+            cluster.RunFor(TimeSpan.FromMilliseconds(1234));
             TestCluster.Kill(cluster[victim]);
             var gone = new NodeId((ushort)victim);
 
-            Assert.True(cluster.RunUntil(() => Survivors(cluster).All(node => LastPeerState(node, gone) == (PeerState.Dead, PeerReason.ProcessGone)), TimeSpan.FromSeconds(1)));
+            Assert.True(cluster.RunUntil(() => Survivors(cluster).All(node => LastPeerState(node, gone) == (PeerState.Dead, PeerChangeReason.ProcessGone)), TimeSpan.FromSeconds(1)));
 
-            var took = cluster.Now - cluster.FirstHints[gone];
+            var took = cluster.Now - cluster.FirstPortUnreachableTimes[gone];
             Assert.True(took <= TimeSpan.FromMilliseconds(130), $"detection took {took} after the first hint");
         }
     }
@@ -41,48 +41,48 @@ public sealed class FailureDetectionTests
     {
         using var cluster = CreateRingCluster(2, 600);
         for (var i = 0; i < 10_000; i++) Send(cluster[2], One);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
         var incarnation = cluster[2].Links.Incarnation;
-        cluster[2].Links = new LinkLayer(TestCluster.Options() with { Nodes = cluster.Table, Self = Two }, incarnation, cluster.Ciphers, new Random(7));   // same incarnation, but with rolled-back packet counters
+        cluster[2].Links = new LinkLayer(TestCluster.CreateDefaultOptions() with { Nodes = cluster.Table, Self = Two }, incarnation, cluster.Ciphers, new Random(7));   // same incarnation, but with rolled-back packet counters
         cluster.Start(cluster[2]);
-        cluster.Run(TimeSpan.FromSeconds(2));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.Reachable == cluster.Table.All), TimeSpan.FromSeconds(10)));
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromSeconds(10)));
     }
 
     [Fact]
     public void Outdated_heartbeat_from_a_slower_link_does_not_change_the_peer_state()
     {
-        using var cluster = CreateRingCluster(2, 600, TestCluster.Options() with { LinkCount = 2 });
+        using var cluster = CreateRingCluster(2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2 });
         Packet? late = null;
         cluster.ShouldDrop = packet =>
         {
             if (packet.From == Two && packet.Link.Index == 1 && packet.Bytes[1] == 1) late = packet;
             return packet.From == One || packet.Link.Index == 1;
         };
-        cluster.Run(TimeSpan.FromSeconds(1));   // node 2 receives nothing and reports that in its heartbeats
+        cluster.RunFor(TimeSpan.FromSeconds(1));   // node 2 receives nothing and reports that in its heartbeats
         cluster.ShouldDrop = static _ => false;
-        cluster.Run(TimeSpan.FromMilliseconds(500));
-        cluster[1].Changes.Clear();
+        cluster.RunFor(TimeSpan.FromMilliseconds(500));
+        cluster[1].PeerStateChanges.Clear();
 
         cluster.Inject(late!);
 
-        Assert.Empty(cluster[1].Changes);
+        Assert.Empty(cluster[1].PeerStateChanges);
     }
 
     [Fact]
     public void Forged_failure_hints_do_not_affect_a_responsive_peer()
     {
         using var cluster = CreateRingCluster(3, 600);
-        foreach (var node in cluster.Nodes) node.Changes.Clear();
+        foreach (var node in cluster.Nodes) node.PeerStateChanges.Clear();
 
         for (var i = 0; i < 200; i++)
         {
-            cluster[1].Links.OnHint(cluster.Now, Two, i % 2 == 0 ? LinkHint.PortUnreachable : LinkHint.TripwireClosed, cluster[1]);
-            cluster.Run(TimeSpan.FromMilliseconds(13));
+            cluster[1].Links.OnCrashHint(cluster.Now, Two, i % 2 == 0 ? CrashHint.PortUnreachable : CrashHint.TripwireClosed, cluster[1]);
+            cluster.RunFor(TimeSpan.FromMilliseconds(13));
         }
 
-        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.PeerStateChanges));
     }
 
     [Fact]
@@ -92,13 +92,13 @@ public sealed class FailureDetectionTests
         var before = cluster.PacketsSent;
         for (var i = 0; i < 1000; i++)
         {
-            cluster[1].Links.OnHint(cluster.Now, Two, LinkHint.PortUnreachable, cluster[1]);
-            cluster.Run(TimeSpan.FromMilliseconds(1));
+            cluster[1].Links.OnCrashHint(cluster.Now, Two, CrashHint.PortUnreachable, cluster[1]);
+            cluster.RunFor(TimeSpan.FromMilliseconds(1));
         }
 
         // The budget: 50 probes with replies, ten suspicions sent to three peers that each probe and get a reply, and the heartbeats.
         Assert.InRange(cluster.PacketsSent - before, 100, (2 * 50) + (10 * 3 * 3) + (5 * 20));
-        Assert.All(cluster.Nodes, node => Assert.DoesNotContain(node.Changes, change => change.State == PeerState.Dead));
+        Assert.All(cluster.Nodes, node => Assert.DoesNotContain(node.PeerStateChanges, change => change.State == PeerState.Dead));
     }
 
     [Fact]
@@ -107,13 +107,13 @@ public sealed class FailureDetectionTests
         using var cluster = CreateRingCluster(2, 600);
         var late = Capture(cluster, () => Send(cluster[2], One));
         cluster.ShouldDrop = packet => packet.From == Two;
-        cluster[1].Links.OnHint(cluster.Now, Two, LinkHint.PortUnreachable, cluster[1]);
-        cluster.Run(TimeSpan.FromMilliseconds(5));
+        cluster[1].Links.OnCrashHint(cluster.Now, Two, CrashHint.PortUnreachable, cluster[1]);
+        cluster.RunFor(TimeSpan.FromMilliseconds(5));
         cluster.Inject(late);
 
-        cluster.Run(TimeSpan.FromMilliseconds(96));
+        cluster.RunFor(TimeSpan.FromMilliseconds(96));
 
-        Assert.Equal((PeerState.Dead, PeerReason.ProcessGone), LastPeerState(cluster[1], Two));
+        Assert.Equal((PeerState.Dead, PeerChangeReason.ProcessGone), LastPeerState(cluster[1], Two));
     }
 
     [Theory]
@@ -126,9 +126,9 @@ public sealed class FailureDetectionTests
         cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
         var cut = cluster.Now;
 
-        Assert.True(cluster.RunUntil(() => Survivors(cluster).Where(node => node.Id != Two).All(node => LastPeerState(node, Two) == (PeerState.Dead, PeerReason.Silent)), TimeSpan.FromSeconds(5)));
+        Assert.True(cluster.RunUntil(() => Survivors(cluster).Where(node => node.Id != Two).All(node => LastPeerState(node, Two) == (PeerState.Dead, PeerChangeReason.Silent)), TimeSpan.FromSeconds(5)));
 
-        var detectionTimes = cluster.Nodes.Where(node => node.Id != Two).Select(node => node.Changes.Last(change => change.Peer == Two).At - cut).ToArray();
+        var detectionTimes = cluster.Nodes.Where(node => node.Id != Two).Select(node => node.PeerStateChanges.Last(change => change.Peer == Two).At - cut).ToArray();
         Assert.True(detectionTimes.Max() <= TimeSpan.FromMilliseconds(linkDownMs + 20), $"latest detection after {detectionTimes.Max()}");
         Assert.True(detectionTimes.Min() >= TimeSpan.FromMilliseconds(linkDownMs * 3 / 4), $"earliest detection after {detectionTimes.Min()}");
     }
@@ -137,16 +137,16 @@ public sealed class FailureDetectionTests
     public void Outages_of_half_the_link_down_timeout_change_no_peer_state()
     {
         using var cluster = CreateRingCluster(5, 600);
-        foreach (var node in cluster.Nodes) node.Changes.Clear();
+        foreach (var node in cluster.Nodes) node.PeerStateChanges.Clear();
         for (var i = 0; i < 20; i++)
         {
             cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
-            cluster.Run(TimeSpan.FromMilliseconds(300));
+            cluster.RunFor(TimeSpan.FromMilliseconds(300));
             cluster.ShouldDrop = _ => false;
-            cluster.Run(TimeSpan.FromMilliseconds(700));
+            cluster.RunFor(TimeSpan.FromMilliseconds(700));
         }
 
-        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.PeerStateChanges));
     }
 
     [Theory]
@@ -155,28 +155,28 @@ public sealed class FailureDetectionTests
     public void Ten_percent_packet_loss_for_five_minutes_changes_no_peer_state(int linkDownMs)
     {
         using var cluster = CreateRingCluster(4, linkDownMs);
-        foreach (var node in cluster.Nodes) node.Changes.Clear();
-        cluster.Loss = 0.1;
+        foreach (var node in cluster.Nodes) node.PeerStateChanges.Clear();
+        cluster.LossProbability = 0.1;
 
-        cluster.Run(TimeSpan.FromMinutes(5));
+        cluster.RunFor(TimeSpan.FromMinutes(5));
 
-        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
-        Assert.InRange(cluster[1].Peer(2).Links[0].Loss ?? 0, 0.04, 0.2);
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.PeerStateChanges));
+        Assert.InRange(cluster[1].GetPeerStatus(2).Links[0].LossRate ?? 0, 0.04, 0.2);
     }
 
     [Fact]
     public void Suspicion_from_the_ring_layer_detects_a_silent_non_neighbour_after_about_link_down()
     {
         using var cluster = CreateRingCluster(6, 600);
-        cluster[1].Links.SetNeighbours(cluster.Now, NodeSet.Of(1).With(5), cluster[1]);
-        cluster[4].Links.SetNeighbours(cluster.Now, NodeSet.Of(2).With(4), cluster[4]);
-        cluster.Run(TimeSpan.FromSeconds(4));
+        cluster[1].Links.SetNeighbours(cluster.Now, NodeSet.FromPosition(1).With(5), cluster[1]);
+        cluster[4].Links.SetNeighbours(cluster.Now, NodeSet.FromPosition(2).With(4), cluster[4]);
+        cluster.RunFor(TimeSpan.FromSeconds(4));
         cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, new NodeId(4)) || (packet.From, packet.To) == (new NodeId(4), One); // disconnect only these two nodes, which are not ring neighbours
-        cluster.Run(TimeSpan.FromMilliseconds(200));
+        cluster.RunFor(TimeSpan.FromMilliseconds(200));
         var suspected = cluster.Now;
 
         cluster[1].Links.OnSuspicion(cluster.Now, cluster[1]);
-        Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], new NodeId(4)) == (PeerState.Dead, PeerReason.Silent), TimeSpan.FromSeconds(3)));
+        Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], new NodeId(4)) == (PeerState.Dead, PeerChangeReason.Silent), TimeSpan.FromSeconds(3)));
 
         Assert.True(cluster.Now - suspected <= TimeSpan.FromMilliseconds(640), $"{cluster.Now - suspected}");
     }
@@ -188,10 +188,10 @@ public sealed class FailureDetectionTests
     {
         using var cluster = CreateRingCluster(3, linkDownMs);
         cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
-        cluster.Run(TimeSpan.FromMilliseconds(linkDownMs * 5));
+        cluster.RunFor(TimeSpan.FromMilliseconds(linkDownMs * 5));
         cluster.ShouldDrop = _ => false;
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.Reachable == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
     }
 
     [Fact]
@@ -200,14 +200,14 @@ public sealed class FailureDetectionTests
         using var cluster = CreateRingCluster(3, 600);
         cluster.ShouldDrop = packet => packet.From == Two && packet.To == One;
 
-        cluster.Run(TimeSpan.FromSeconds(2));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
 
-        Assert.Equal((PeerState.Dead, PeerReason.Silent), LastPeerState(cluster[1], Two));
-        Assert.Equal((PeerState.OneWay, PeerReason.NotHeardByPeer), LastPeerState(cluster[2], One));
-        Assert.Equal(LinkState.OneWay, cluster[2].Peer(1).Links[0].State);
-        Assert.Equal(cluster.Table.All.Without(0), cluster[2].Links.Reachable);
-        Assert.Equal(NodeSet.Of(1).With(2), cluster[3].ConnectivityRows.Last(row => row.Peer == Two).Row);
-        Assert.Equal(NodeSet.Of(0).With(2), cluster[3].ConnectivityRows.Last(row => row.Peer == One).Row);
+        Assert.Equal((PeerState.Dead, PeerChangeReason.Silent), LastPeerState(cluster[1], Two));
+        Assert.Equal((PeerState.OneWay, PeerChangeReason.NotHeardByPeer), LastPeerState(cluster[2], One));
+        Assert.Equal(LinkState.OneWay, cluster[2].GetPeerStatus(1).Links[0].State);
+        Assert.Equal(cluster.Table.All.Without(0), cluster[2].Links.ReachableNodes);
+        Assert.Equal(NodeSet.FromPosition(1).With(2), cluster[3].ConnectivityRows.Last(row => row.Peer == Two).Row);
+        Assert.Equal(NodeSet.FromPosition(0).With(2), cluster[3].ConnectivityRows.Last(row => row.Peer == One).Row);
     }
 
     [Fact]
@@ -217,7 +217,7 @@ public sealed class FailureDetectionTests
         cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, Two) || (packet.From, packet.To) == (Two, One);
         Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], Two).State == PeerState.Dead, TimeSpan.FromSeconds(2)));
 
-        cluster.Run(TimeSpan.FromMilliseconds(40));
+        cluster.RunFor(TimeSpan.FromMilliseconds(40));
 
         foreach (var node in new[] { 3, 4, 5 }) Assert.Equal(cluster.Table.All.Without(1), cluster[node].ConnectivityRows.Last(row => row.Peer == One).Row);
     }
@@ -225,39 +225,39 @@ public sealed class FailureDetectionTests
     [Fact]
     public void Earlier_incarnation_that_returns_is_reported_and_keeps_its_replay_window()
     {
-        using var cluster = new TestCluster(2) { Recording = [] }.Settle();
-        var (first, recorded) = (cluster[2].Links, cluster.Recording!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!); // not null: recorded while the cluster settled
+        using var cluster = new TestCluster(2) { RecordedPackets = [] }.StartAndWaitUntilConnected();
+        var (first, recorded) = (cluster[2].Links, cluster.RecordedPackets!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!); // not null: recorded while the cluster settled
         cluster.Restart(cluster[2]);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
         var second = cluster[2].Links;
-        cluster[1].Changes.Clear();
+        cluster[1].PeerStateChanges.Clear();
 
         foreach (var turn in new[] { first, second, first }) // simulates a switch that alternates between two hosts with the same address
         {
             cluster[2].Links = turn;
-            cluster.Run(TimeSpan.FromSeconds(2));
+            cluster.RunFor(TimeSpan.FromSeconds(2));
         }
 
-        Assert.Equal([first.Incarnation, second.Incarnation, first.Incarnation], cluster[1].Changes.Where(change => change.Reason == PeerReason.Returned).Select(change => change.Boot));
+        Assert.Equal([first.Incarnation, second.Incarnation, first.Incarnation], cluster[1].PeerStateChanges.Where(change => change.Reason == PeerChangeReason.Returned).Select(change => change.Boot));
         Assert.Equal(PeerState.Reachable, LastPeerState(cluster[1], Two).State);
-        var replayed = cluster[1].Links.Dropped(DropReason.Replay);
+        var replayed = cluster[1].Links.GetDropCount(DropReason.Replay);
         cluster[1].Links.OnDatagram(cluster.Now, recorded.Link, Two, recorded.Bytes, cluster[1]);
-        Assert.Equal(replayed + 1, cluster[1].Links.Dropped(DropReason.Replay));
+        Assert.Equal(replayed + 1, cluster[1].Links.GetDropCount(DropReason.Replay));
     }
 
     [Fact]
     public void Restart_reports_the_old_incarnation_dead_before_the_new_one_appears()
     {
-        using var cluster = new TestCluster(2).Settle();
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
         var old = cluster[2].Links.Incarnation;
-        cluster[1].Changes.Clear();
+        cluster[1].PeerStateChanges.Clear();
 
         cluster.Restart(cluster[2]);
-        cluster.Run(TimeSpan.FromMilliseconds(50));
+        cluster.RunFor(TimeSpan.FromMilliseconds(50));
 
         Assert.Equal(
-            [(old, PeerState.Dead, PeerReason.Restarted), (cluster[2].Links.Incarnation, PeerState.OneWay, PeerReason.Handshake), (cluster[2].Links.Incarnation, PeerState.Reachable, PeerReason.Heard)],
-            cluster[1].Changes.Select(change => (change.Boot, change.State, change.Reason)));
+            [(old, PeerState.Dead, PeerChangeReason.Restarted), (cluster[2].Links.Incarnation, PeerState.OneWay, PeerChangeReason.Handshake), (cluster[2].Links.Incarnation, PeerState.Reachable, PeerChangeReason.Heard)],
+            cluster[1].PeerStateChanges.Select(change => (change.Boot, change.State, change.Reason)));
     }
 
     [Fact]
@@ -267,12 +267,12 @@ public sealed class FailureDetectionTests
         var late = Capture(cluster, () => Send(cluster[2], One));
 
         cluster[2].Links.Leave(cluster.Now, cluster[2]);
-        cluster.Run(TimeSpan.FromMilliseconds(1));
+        cluster.RunFor(TimeSpan.FromMilliseconds(1));
         cluster.Inject(late);
 
-        Assert.Equal((PeerState.Dead, PeerReason.Left), LastPeerState(cluster[1], Two));
-        Assert.Equal((PeerState.Dead, PeerReason.Left), LastPeerState(cluster[3], Two));
-        Assert.True(cluster[1].Links.Dropped(DropReason.StaleSession) > 0);
+        Assert.Equal((PeerState.Dead, PeerChangeReason.Left), LastPeerState(cluster[1], Two));
+        Assert.Equal((PeerState.Dead, PeerChangeReason.Left), LastPeerState(cluster[3], Two));
+        Assert.True(cluster[1].Links.GetDropCount(DropReason.StaleSession) > 0);
         Assert.Equal(Instant.Never, cluster[2].Links.NextDeadline);
     }
 
@@ -281,29 +281,29 @@ public sealed class FailureDetectionTests
     {
         using var cluster = CreateRingCluster(3, 600);
         cluster.Freeze(cluster[1], TimeSpan.FromSeconds(3));
-        cluster[1].Changes.Clear();
+        cluster[1].PeerStateChanges.Clear();
         var woken = cluster.Now;
 
-        cluster[1].Links.OnStall(cluster.Now);
+        cluster[1].Links.OnLocalStall(cluster.Now);
         cluster.ShouldDrop = packet => packet.From == Three;
-        cluster.Run(TimeSpan.FromMilliseconds(590));
-        Assert.DoesNotContain(cluster[1].Changes, change => change.State == PeerState.Dead);
-        cluster.Run(TimeSpan.FromMilliseconds(60));
+        cluster.RunFor(TimeSpan.FromMilliseconds(590));
+        Assert.DoesNotContain(cluster[1].PeerStateChanges, change => change.State == PeerState.Dead);
+        cluster.RunFor(TimeSpan.FromMilliseconds(60));
 
-        Assert.Equal((PeerState.Dead, PeerReason.Silent), LastPeerState(cluster[1], Three));
-        Assert.True(cluster[1].Changes.Last(change => change.Peer == Three).At - woken >= TimeSpan.FromMilliseconds(600));
+        Assert.Equal((PeerState.Dead, PeerChangeReason.Silent), LastPeerState(cluster[1], Three));
+        Assert.True(cluster[1].PeerStateChanges.Last(change => change.Peer == Three).At - woken >= TimeSpan.FromMilliseconds(600));
     }
 
     [Fact]
     public void Round_trip_time_is_measured_from_heartbeats_without_extra_packets()
     {
         using var cluster = CreateRingCluster(2, 600);
-        cluster.Recording = [];
+        cluster.RecordedPackets = [];
 
-        cluster.Run(TimeSpan.FromSeconds(10));
+        cluster.RunFor(TimeSpan.FromSeconds(10));
 
-        Assert.InRange(cluster[1].Peer(2).Links[0].Rtt?.TotalMicroseconds ?? 0, 190, 220);
-        Assert.InRange(cluster.Recording.Count, 2 * 60, 2 * 70); // only heartbeats were sent
+        Assert.InRange(cluster[1].GetPeerStatus(2).Links[0].Rtt?.TotalMicroseconds ?? 0, 190, 220);
+        Assert.InRange(cluster.RecordedPackets.Count, 2 * 60, 2 * 70); // only heartbeats were sent
     }
 
     [Theory]
@@ -316,10 +316,10 @@ public sealed class FailureDetectionTests
     public void Idle_packet_rate_per_node_is_bounded_regardless_of_cluster_size(int linkDownMs, int nodes, int packetsPerSecond)
     {
         using var cluster = CreateRingCluster(nodes, linkDownMs);
-        cluster.Run(TimeSpan.FromSeconds(5));
+        cluster.RunFor(TimeSpan.FromSeconds(5));
         var before = cluster.PacketsSent;
 
-        cluster.Run(TimeSpan.FromSeconds(60));
+        cluster.RunFor(TimeSpan.FromSeconds(60));
 
         var rate = (cluster.PacketsSent - before) / 60.0 / nodes;
         Assert.True(rate <= packetsPerSecond, $"{rate:F1} packets per second per node");
@@ -329,15 +329,15 @@ public sealed class FailureDetectionTests
     public void Data_traffic_replaces_most_but_not_all_heartbeats()
     {
         using var cluster = CreateRingCluster(2, 600);
-        cluster.Recording = [];
+        cluster.RecordedPackets = [];
         for (var i = 0; i < 1000; i++)
         {
             Send(cluster[1], Two);
             Send(cluster[2], One);
-            cluster.Run(TimeSpan.FromMilliseconds(10));
+            cluster.RunFor(TimeSpan.FromMilliseconds(10));
         }
 
-        Assert.InRange(cluster.Recording.Count - 2000, 2 * 10, 2 * 25); // one heartbeat per link_down interval instead of four
+        Assert.InRange(cluster.RecordedPackets.Count - 2000, 2 * 10, 2 * 25); // one heartbeat per link_down interval instead of four
     }
 
     [Theory]
@@ -353,14 +353,14 @@ public sealed class FailureDetectionTests
         for (var i = 0; i < busyForMs; i++)
         {
             Send(cluster[1], Three);
-            cluster.Run(TimeSpan.FromMilliseconds(1));
+            cluster.RunFor(TimeSpan.FromMilliseconds(1));
         }
         cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, Two) || (packet.From, packet.To) == (Two, One);
         var busy = cluster.RunUntil(
             () =>
             {
                 Send(cluster[1], Three);
-                cluster.Run(TimeSpan.FromMilliseconds(1));
+                cluster.RunFor(TimeSpan.FromMilliseconds(1));
                 return LastPeerState(cluster[1], Two).State == PeerState.Dead;
             },
             TimeSpan.FromSeconds(2));
@@ -369,7 +369,7 @@ public sealed class FailureDetectionTests
         for (var i = 0; i < 40; i++)
         {
             Send(cluster[1], Three);
-            cluster.Run(TimeSpan.FromMilliseconds(1));
+            cluster.RunFor(TimeSpan.FromMilliseconds(1));
         }
 
         Assert.Equal(cluster.Table.All.Without(1), cluster[3].ConnectivityRows.Last(row => row.Peer == One).Row);
@@ -377,13 +377,13 @@ public sealed class FailureDetectionTests
 
     internal static TestCluster CreateRingCluster(int nodes, int linkDownMs, LinkOptions? options = null)
     {
-        var cluster = new TestCluster(nodes, (options ?? TestCluster.Options()) with { LinkDown = TimeSpan.FromMilliseconds(linkDownMs) }).Settle();
+        var cluster = new TestCluster(nodes, (options ?? TestCluster.CreateDefaultOptions()) with { LinkDownTimeout = TimeSpan.FromMilliseconds(linkDownMs) }).StartAndWaitUntilConnected();
         for (var position = 0; position < nodes; position++)
         {
-            var neighbours = NodeSet.Of((position + 1) % nodes).With((position + nodes - 1) % nodes);
+            var neighbours = NodeSet.FromPosition((position + 1) % nodes).With((position + nodes - 1) % nodes);
             cluster.Nodes[position].Links.SetNeighbours(cluster.Now, neighbours, cluster.Nodes[position]);
         }
-        cluster.Run(TimeSpan.FromSeconds(10));
+        cluster.RunFor(TimeSpan.FromSeconds(10));
         return cluster;
     }
 
@@ -395,9 +395,9 @@ public sealed class FailureDetectionTests
 
     private static IEnumerable<TestNode> Survivors(TestCluster cluster) => cluster.Nodes.Where(node => node.IsRunning);
 
-    private static (PeerState State, PeerReason Reason) LastPeerState(TestNode node, NodeId peer)
+    private static (PeerState State, PeerChangeReason Reason) LastPeerState(TestNode node, NodeId peer)
     {
-        var last = node.Changes.LastOrDefault(change => change.Peer == peer);
+        var last = node.PeerStateChanges.LastOrDefault(change => change.Peer == peer);
         return (last.State, last.Reason);
     }
 

@@ -19,10 +19,10 @@ public sealed class PathMtuTests
         cluster.ShouldDrop = packet => packet.Bytes.Length > pathMtu;
         cluster.Start();
 
-        cluster.Run(TimeSpan.FromSeconds(5));
+        cluster.RunFor(TimeSpan.FromSeconds(5));
 
-        Assert.InRange(cluster[1].Peer(2).Links[0].DatagramBytes, atLeast, pathMtu);
-        Assert.Equal(cluster[1].Peer(2).Links[0].DatagramBytes - 52, cluster[1].Links.FrameBytesMax);
+        Assert.InRange(cluster[1].GetPeerStatus(2).Links[0].PathMtuBytes, atLeast, pathMtu);
+        Assert.Equal(cluster[1].GetPeerStatus(2).Links[0].PathMtuBytes - 52, cluster[1].Links.FrameBytesMax);
         if (pathMtu > 1232) Assert.Equal(cluster[1].Links.FrameBytesMax, cluster[1].FrameLimits[^1]);
     }
 
@@ -31,11 +31,11 @@ public sealed class PathMtuTests
     {
         using var cluster = new TestCluster(3);
         cluster.ShouldDrop = packet => packet.To == Two && packet.Bytes.Length > 1472;
-        cluster.Settle();
+        cluster.StartAndWaitUntilConnected();
         Assert.Equal(1472 - 52, cluster[1].Links.FrameBytesMax);
 
         TestCluster.Kill(cluster[2]);
-        cluster.Run(TimeSpan.FromSeconds(2));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
 
         Assert.Equal(8952 - 52, cluster[1].Links.FrameBytesMax);
     }
@@ -46,26 +46,26 @@ public sealed class PathMtuTests
     public void MTU_black_hole_is_detected_within_five_seconds_and_large_frames_are_delivered_again(int linkDownMs)
     {
         using var cluster = FailureDetectionTests.CreateRingCluster(6, linkDownMs);
-        foreach (var node in cluster.Nodes) node.Changes.Clear();
+        foreach (var node in cluster.Nodes) node.PeerStateChanges.Clear();
         cluster.ShouldDrop = packet => packet.Bytes.Length > 1472;
         var began = cluster.Now;
         while (cluster[1].Links.FrameBytesMax > 1472 && cluster.Now - began < TimeSpan.FromSeconds(10))
         {
             cluster[1].Links.Send(cluster.Now, cluster.Table.All, new byte[8000], cluster[1]);
             cluster[1].Links.Flush(cluster[1]);
-            cluster.Run(TimeSpan.FromMilliseconds(100));
+            cluster.RunFor(TimeSpan.FromMilliseconds(100));
         }
         Assert.True(cluster.Now - began <= TimeSpan.FromSeconds(5), $"{cluster.Now - began}");
-        cluster.Run(TimeSpan.FromSeconds(5));
-        cluster[2].Received.Clear();
+        cluster.RunFor(TimeSpan.FromSeconds(5));
+        cluster[2].ReceivedFrames.Clear();
 
         cluster[1].Links.Send(cluster.Now, cluster.Table.All, new byte[8000], cluster[1]);
         cluster[1].Links.Flush(cluster[1]);
-        cluster.Run(TimeSpan.FromMilliseconds(5));
+        cluster.RunFor(TimeSpan.FromMilliseconds(5));
 
-        Assert.Single(cluster[2].Received);
-        Assert.Equal(1472, cluster[1].Peer(2).Links[0].DatagramBytes);
-        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
+        Assert.Single(cluster[2].ReceivedFrames);
+        Assert.Equal(1472, cluster[1].GetPeerStatus(2).Links[0].PathMtuBytes);
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.PeerStateChanges));
     }
 
     [Fact]
@@ -76,13 +76,13 @@ public sealed class PathMtuTests
         for (var i = 0; i < 100; i++)
         {
             cluster[1].Links.Send(cluster.Now, cluster.Table.All, new byte[8000], cluster[1]);
-            cluster.Run(TimeSpan.FromMilliseconds(100));
+            cluster.RunFor(TimeSpan.FromMilliseconds(100));
         }
         cluster.ShouldDrop = _ => false;
 
-        cluster.Run(TimeSpan.FromMinutes(1));
+        cluster.RunFor(TimeSpan.FromMinutes(1));
 
-        Assert.Equal(8952, cluster[1].Peer(2).Links[0].DatagramBytes);
+        Assert.Equal(8952, cluster[1].GetPeerStatus(2).Links[0].PathMtuBytes);
     }
 
     [Fact]
@@ -90,11 +90,11 @@ public sealed class PathMtuTests
     {
         using var cluster = FailureDetectionTests.CreateRingCluster(3, 600);
         cluster[1].FrameLimits.Clear();
-        cluster.Loss = 0.1;
+        cluster.LossProbability = 0.1;
         for (var i = 0; i < 600; i++)
         {
             cluster[1].Links.Send(cluster.Now, cluster.Table.All, new byte[8000], cluster[1]);
-            cluster.Run(TimeSpan.FromMilliseconds(100));
+            cluster.RunFor(TimeSpan.FromMilliseconds(100));
         }
 
         Assert.Empty(cluster[1].FrameLimits);

@@ -4,7 +4,7 @@ namespace Membership.Links.Tests;
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private static readonly NodeTable Old = Nodes(2, 3, 4), New = Nodes(1, 2, 3, 4);
+    private static readonly NodeTable OldNodeTable = CreateNodeTable(2, 3, 4), NewNodeTable = CreateNodeTable(1, 2, 3, 4);
 
     [Fact]
     public void Adding_a_lower_node_id_leaves_existing_links_up_even_if_one_peer_is_not_reconfigured()
@@ -12,19 +12,19 @@ public sealed class ReconfigureTests
         using var cluster = StartNodesTwoToFour();
         foreach (var number in new[] { 3, 2 })
         {
-            cluster.Reconfigure(cluster[number], options => options with { Nodes = New });
-            cluster.Run(TimeSpan.FromMilliseconds(700));
+            cluster.Reconfigure(cluster[number], options => options with { Nodes = NewNodeTable });
+            cluster.RunFor(TimeSpan.FromMilliseconds(700));
             Exchange(cluster);
         }
 
         cluster.Start(cluster[1]);
         Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[1]) == "1 2 3", TimeSpan.FromMilliseconds(300)));
-        cluster.Run(3 * Second);
+        cluster.RunFor(3 * Second);
 
         Assert.Equal(("1 2 3 4", "1 2 3 4", "2 3 4"), (ReachableNodes(cluster[2]), ReachableNodes(cluster[3]), ReachableNodes(cluster[4])));
         Assert.Equal(("1 2 3 4", "2 3 4"), (NodesHeardByPeer(cluster[2], 3), NodesHeardByPeer(cluster[4], 3)));
-        Assert.All(new[] { 2, 3, 4 }, number => Assert.DoesNotContain(cluster[number].Changes, change => change.Peer != new NodeId(1)));
-        Assert.All(cluster.Nodes, node => Assert.Equal((0, 0), (node.Links.Dropped(DropReason.Malformed), node.Incompatibilities.Count)));
+        Assert.All(new[] { 2, 3, 4 }, number => Assert.DoesNotContain(cluster[number].PeerStateChanges, change => change.Peer != new NodeId(1)));
+        Assert.All(cluster.Nodes, node => Assert.Equal((0, 0), (node.Links.GetDropCount(DropReason.Malformed), node.Incompatibilities.Count)));
     }
 
     [Fact]
@@ -32,10 +32,10 @@ public sealed class ReconfigureTests
     {
         using var cluster = StartNodesTwoToFour();
         cluster.Start(cluster[1]);
-        cluster.Reconfigure(cluster[2], options => options with { Nodes = New });
-        cluster.Run(5 * Second);
+        cluster.Reconfigure(cluster[2], options => options with { Nodes = NewNodeTable });
+        cluster.RunFor(5 * Second);
 
-        cluster.Reconfigure(cluster[3], options => options with { Nodes = New });
+        cluster.Reconfigure(cluster[3], options => options with { Nodes = NewNodeTable });
 
         Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[3]) == "1 2 3 4" && NodesHeardByPeer(cluster[3], 2).StartsWith('1'), TimeSpan.FromMilliseconds(5)));
     }
@@ -44,29 +44,29 @@ public sealed class ReconfigureTests
     public void Removed_node_is_reported_dead_and_can_be_added_again_without_accepting_replays()
     {
         using var cluster = new TestCluster(3);
-        cluster.Recording = [];
-        cluster.Settle();
-        var frame = SendTests.Bytes(50);
+        cluster.RecordedPackets = [];
+        cluster.StartAndWaitUntilConnected();
+        var frame = SendTests.CreatePayload(50);
         cluster[3].Links.Send(cluster.Now, cluster.Table.All, frame, cluster[3]);
         cluster[3].Links.Flush(cluster[3]);
-        cluster.Run(Second);
-        var recording = cluster.Recording.Where(packet => packet.From == new NodeId(3) && packet.To == new NodeId(1)).ToList();
-        cluster.Recording = null;
-        cluster[1].Changes.Clear();
+        cluster.RunFor(Second);
+        var recording = cluster.RecordedPackets.Where(packet => packet.From == new NodeId(3) && packet.To == new NodeId(1)).ToList();
+        cluster.RecordedPackets = null;
+        cluster[1].PeerStateChanges.Clear();
 
-        cluster.Reconfigure(cluster[1], options => options with { Nodes = Nodes(1, 2) });
+        cluster.Reconfigure(cluster[1], options => options with { Nodes = CreateNodeTable(1, 2) });
 
-        var change = Assert.Single(cluster[1].Changes);
-        Assert.Equal((new NodeId(3), PeerState.Dead, PeerReason.Reconfigured), (change.Peer, change.State, change.Reason));
-        cluster.Run(Second);
+        var change = Assert.Single(cluster[1].PeerStateChanges);
+        Assert.Equal((new NodeId(3), PeerState.Dead, PeerChangeReason.Reconfigured), (change.Peer, change.State, change.Reason));
+        cluster.RunFor(Second);
         Assert.Equal("1 2", ReachableNodes(cluster[1]));
 
         cluster.Reconfigure(cluster[1], options => options);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         Assert.Equal("1 2 3", ReachableNodes(cluster[1]));
-        cluster[1].Received.Clear();
+        cluster[1].ReceivedFrames.Clear();
         foreach (var packet in recording) cluster.Inject(packet);
-        Assert.Empty(cluster[1].Received);
+        Assert.Empty(cluster[1].ReceivedFrames);
     }
 
     [Fact]
@@ -74,16 +74,16 @@ public sealed class ReconfigureTests
     {
         using var cluster = new TestCluster(2);
         cluster.Configure(cluster[2], options => options with { ConfigurationDigest = 7 });
-        cluster.Settle();
-        Assert.Equal((2, 7ul), (cluster[1].Peer(2).WireVersion, cluster[1].Peer(2).ConfigurationDigest));
-        cluster[1].Changes.Clear();
+        cluster.StartAndWaitUntilConnected();
+        Assert.Equal((2, 7ul), (cluster[1].GetPeerStatus(2).WireVersion, cluster[1].GetPeerStatus(2).ConfigurationDigest));
+        cluster[1].PeerStateChanges.Clear();
 
         cluster.Reconfigure(cluster[2], options => options with { ConfigurationDigest = 8 });
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
-        Assert.Equal(8ul, cluster[1].Peer(2).ConfigurationDigest);
-        Assert.Equal(0ul, cluster[2].Peer(1).ConfigurationDigest);
-        Assert.Empty(cluster[1].Changes);
+        Assert.Equal(8ul, cluster[1].GetPeerStatus(2).ConfigurationDigest);
+        Assert.Equal(0ul, cluster[2].GetPeerStatus(1).ConfigurationDigest);
+        Assert.Empty(cluster[1].PeerStateChanges);
         Assert.Empty(cluster[1].Incompatibilities);
     }
 
@@ -92,20 +92,20 @@ public sealed class ReconfigureTests
     {
         using var cluster = new TestCluster(3);
         cluster.Configure(cluster[3], options => options with { WireVersionMax = 1, RingDigest = 99 });
-        cluster.Settle();
-        Assert.Equal((2, 1), (cluster[1].Peer(2).WireVersion, cluster[1].Peer(3).WireVersion));
+        cluster.StartAndWaitUntilConnected();
+        Assert.Equal((2, 1), (cluster[1].GetPeerStatus(2).WireVersion, cluster[1].GetPeerStatus(3).WireVersion));
         Assert.Equal(("1 2 3", "1 2 3"), (NodesHeardByPeer(cluster[1], 3), NodesHeardByPeer(cluster[3], 1)));
         cluster[1].Links.OnSuspicion(cluster.Now, cluster[1]);
-        cluster.Run(Second);
-        Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.Dropped(DropReason.Malformed)));
+        cluster.RunFor(Second);
+        Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.GetDropCount(DropReason.Malformed)));
 
         cluster.Reconfigure(cluster[1], options => options with { ConfigurationDigest = 5 });
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         Assert.Equal("1 2", ReachableNodes(cluster[1]));
         Assert.Single(cluster[1].Incompatibilities);
 
         cluster.Reconfigure(cluster[1], options => options);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         Assert.Equal("1 2 3", ReachableNodes(cluster[1]));
     }
 
@@ -114,20 +114,20 @@ public sealed class ReconfigureTests
     {
         using var cluster = new TestCluster(4);
         cluster.Configure(cluster[3], options => options with { WireVersionMax = 1 });
-        cluster.Settle();
+        cluster.StartAndWaitUntilConnected();
         TestCluster.Kill(cluster[4]);
 
         Assert.True(cluster.RunUntil(() => cluster.Nodes.Take(3).All(node => ReachableNodes(node) == "1 2 3"), Second));
 
-        Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.Dropped(DropReason.Malformed)));
+        Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.GetDropCount(DropReason.Malformed)));
     }
 
     [Fact]
     public void Shorter_link_down_timeout_takes_effect_without_a_restart()
     {
-        using var cluster = new TestCluster(2).Settle();
-        foreach (var node in cluster.Nodes) cluster.Reconfigure(node, options => options with { LinkDown = TimeSpan.FromMilliseconds(150) });
-        cluster.Run(Second);
+        using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
+        foreach (var node in cluster.Nodes) cluster.Reconfigure(node, options => options with { LinkDownTimeout = TimeSpan.FromMilliseconds(150) });
+        cluster.RunFor(Second);
         cluster.ShouldDrop = _ => true;
 
         Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[1]) == "1", TimeSpan.FromMilliseconds(250)));
@@ -138,13 +138,13 @@ public sealed class ReconfigureTests
         var cluster = new TestCluster(4);
         foreach (var number in new[] { 2, 3, 4 })
         {
-            cluster.Configure(cluster[number], options => options with { Nodes = Old });
+            cluster.Configure(cluster[number], options => options with { Nodes = OldNodeTable });
             cluster.Start(cluster[number]);
         }
 
-        cluster.Run(2 * Second);
+        cluster.RunFor(2 * Second);
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal("2 3 4", ReachableNodes(cluster[number])));
-        foreach (var node in cluster.Nodes) node.Changes.Clear();
+        foreach (var node in cluster.Nodes) node.PeerStateChanges.Clear();
         return cluster;
     }
 
@@ -153,18 +153,18 @@ public sealed class ReconfigureTests
     {
         foreach (var node in cluster.Nodes.Skip(1))
         {
-            node.Received.Clear();
-            node.Links.Send(cluster.Now, node.Table.Set([new NodeId(2), new NodeId(3), new NodeId(4)]), SendTests.Bytes(50), node);
+            node.ReceivedFrames.Clear();
+            node.Links.Send(cluster.Now, node.Table.ToNodeSet([new NodeId(2), new NodeId(3), new NodeId(4)]), SendTests.CreatePayload(50), node);
             node.Links.Flush(node);
         }
 
-        cluster.Run(TimeSpan.FromMilliseconds(1));
-        Assert.All(cluster.Nodes.Skip(1), node => Assert.Equal(2, node.Received.Count));
+        cluster.RunFor(TimeSpan.FromMilliseconds(1));
+        Assert.All(cluster.Nodes.Skip(1), node => Assert.Equal(2, node.ReceivedFrames.Count));
     }
 
-    private static string ReachableNodes(TestNode node) => string.Join(' ', node.Table.Nodes(node.Links.Reachable));
+    private static string ReachableNodes(TestNode node) => string.Join(' ', node.Table.ToNodeIds(node.Links.ReachableNodes));
 
-    private static string NodesHeardByPeer(TestNode node, int peer) => string.Join(' ', node.Table.Nodes(node.Peer(peer).Hears));
+    private static string NodesHeardByPeer(TestNode node, int peer) => string.Join(' ', node.Table.ToNodeIds(node.GetPeerStatus(peer).Hears));
 
-    private static NodeTable Nodes(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
+    private static NodeTable CreateNodeTable(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
 }

@@ -19,10 +19,10 @@ public sealed class ReplayWindowTests
             var counter = random.Next(4) == 0 && highest > 5000 ? highest - (ulong)random.Next(4200) : start + (ulong)random.Next(i + 2);
             var stale = seen.Contains(counter) || (seen.Count > 0 && highest >= counter && highest - counter >= ReplayWindow.Size);
 
-            Assert.Equal(stale, window.IsStale(counter));
+            Assert.Equal(stale, window.IsDuplicateOrTooOld(counter));
 
             if (stale) continue;
-            window.Accept(counter);
+            window.MarkSeen(counter);
             seen.Add(counter);
             highest = Math.Max(highest, counter);
         }
@@ -32,9 +32,9 @@ public sealed class ReplayWindowTests
     public void Counter_4096_below_the_highest_is_stale()
     {
         var window = new ReplayWindow();
-        window.Accept(10_000);
+        window.MarkSeen(10_000);
 
-        Assert.False(window.IsStale(10_000 - 4095));
-        Assert.True(window.IsStale(10_000 - 4096));
+        Assert.False(window.IsDuplicateOrTooOld(10_000 - 4095));
+        Assert.True(window.IsDuplicateOrTooOld(10_000 - 4096));
     }
 }

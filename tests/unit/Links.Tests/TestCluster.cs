@@ -22,9 +22,9 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 
     public Instant Now => cluster.Now;
 
-    public List<(Instant At, NodeId From, IncarnationId Boot, byte[] Frame)> Received { get; } = [];
+    public List<(Instant At, NodeId From, IncarnationId Boot, byte[] Frame)> ReceivedFrames { get; } = [];
 
-    public List<(Instant At, NodeId Peer, IncarnationId Boot, PeerState State, PeerReason Reason)> Changes { get; } = [];
+    public List<(Instant At, NodeId Peer, IncarnationId Boot, PeerState State, PeerChangeReason Reason)> PeerStateChanges { get; } = [];
 
     public List<(Instant At, NodeId Peer, LinkId Link, LinkState State)> LinkChanges { get; } = [];
 
@@ -50,25 +50,25 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
         cluster.SendDatagrams(this, link, targets, datagrams, segmentBytes);
     }
 
-    public void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => Received.Add((cluster.Now, from, incarnation, frame.ToArray()));
+    public void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => ReceivedFrames.Add((cluster.Now, from, incarnation, frame.ToArray()));
 
-    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason) => Changes.Add((cluster.Now, peer, incarnation, state, reason));
+    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason) => PeerStateChanges.Add((cluster.Now, peer, incarnation, state, reason));
 
-    public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears) => ConnectivityRows.Add((peer, hears));
+    public void PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears) => ConnectivityRows.Add((peer, hears));
 
     public void LinkChanged(NodeId peer, LinkId link, LinkState state) => LinkChanges.Add((cluster.Now, peer, link, state));
 
     public void FrameLimitChanged(int frameBytesMax) => FrameLimits.Add(frameBytesMax);
 
-    public void Incompatible(NodeId peer, string local, string remote) => Incompatibilities.Add((cluster.Now, peer, local, remote));
+    public void IncompatiblePeerDetected(NodeId peer, string local, string remote) => Incompatibilities.Add((cluster.Now, peer, local, remote));
 
-    public PeerStatus Peer(int node) => Links.GetStatus(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
+    public PeerStatus GetPeerStatus(int node) => Links.GetPeerStatuses(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
 }
 
 /// <summary>Runs 2 to 16 link layers on virtual time. A test can partition the network, limit its MTU, and delay, record or drop packets.</summary>
-internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
+internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, IDisposable
 {
-    private static readonly TimeSpan Delay = TimeSpan.FromTicks(1000);
+    private static readonly TimeSpan PacketLatency = TimeSpan.FromTicks(1000);
 
     private readonly Random _random;
     private readonly LinkOptions _options;
@@ -79,7 +79,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         _random = new Random(seed);
         Ciphers = ciphers ?? new KeyedHashSuite();
         Table = new NodeTable(Enumerable.Range(1, nodes).Select(id => new NodeId((ushort)id)));
-        _options = (options ?? Options()) with { Nodes = Table };
+        _options = (options ?? CreateDefaultOptions()) with { Nodes = Table };
         Nodes.AddRange(Enumerable.Range(0, nodes).Select(position => new TestNode(this, Table[position])));
         foreach (var node in Nodes) Create(node, _options);
     }
@@ -93,29 +93,29 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
     public Func<Packet, bool> ShouldDrop { get; set; } = _ => false;
 
     /// <summary>If not null, collects every packet that is sent, including dropped ones.</summary>
-    public List<Packet>? Recording { get; set; }
+    public List<Packet>? RecordedPackets { get; set; }
 
     /// <summary>The fraction of packets that are lost at random, from 0 to 1.</summary>
-    public double Loss { get; set; }
+    public double LossProbability { get; set; }
 
     public long PacketsSent { get; private set; }
 
     /// <summary>The time of the first "port unreachable" hint for each killed node.</summary>
-    public Dictionary<NodeId, Instant> FirstHints { get; } = [];
+    public Dictionary<NodeId, Instant> FirstPortUnreachableTimes { get; } = [];
 
     public TestNode this[int node] => Nodes[node - 1];
 
-    public static LinkOptions Options() => new()
+    public static LinkOptions CreateDefaultOptions() => new()
     {
         ClusterName = "test",
         Nodes = new NodeTable([new NodeId(1)]),
         Self = new NodeId(1),
-        Keys = [new ClusterKey(1, true, Key(1))],
+        Keys = [new ClusterKey(1, true, CreateKey(1))],
     };
 
-    public static LinkOptions Fast() => Options() with { LinkDown = TimeSpan.FromMilliseconds(150) };
+    public static LinkOptions CreateFastDetectionOptions() => CreateDefaultOptions() with { LinkDownTimeout = TimeSpan.FromMilliseconds(150) };
 
-    public static byte[] Key(byte fill) => [.. Enumerable.Repeat(fill, 32)];
+    public static byte[] CreateKey(byte fill) => [.. Enumerable.Repeat(fill, 32)];
 
     public void Start()
     {
@@ -130,11 +130,11 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
     }
 
     /// <summary>Starts all nodes and runs until they all reach each other and have discovered every path MTU.</summary>
-    public TestCluster Settle()
+    public TestCluster StartAndWaitUntilConnected()
     {
         Start();
-        Run(TimeSpan.FromSeconds(2));
-        foreach (var node in Nodes) Assert.Equal(Table.All, node.Links.Reachable);
+        RunFor(TimeSpan.FromSeconds(2));
+        foreach (var node in Nodes) Assert.Equal(Table.All, node.Links.ReachableNodes);
         return this;
     }
 
@@ -164,7 +164,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
     public void Freeze(TestNode node, TimeSpan time)
     {
         node.IsFrozen = true;
-        Run(time);
+        RunFor(time);
         node.IsFrozen = false;
     }
 
@@ -186,9 +186,9 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
                 var bytes = datagrams[at..Math.Min(datagrams.Length, at + segmentBytes)].ToArray();
                 var packet = new Packet(from.Id, from.Table[position], link, bytes);
                 PacketsSent++;
-                Recording?.Add(packet);
-                if (ShouldDrop(packet) || (Loss > 0 && _random.NextDouble() < Loss)) continue;
-                Schedule(Delay, () => DeliverPacket(packet));
+                RecordedPackets?.Add(packet);
+                if (ShouldDrop(packet) || (LossProbability > 0 && _random.NextDouble() < LossProbability)) continue;
+                Schedule(PacketLatency, () => DeliverPacket(packet));
             }
         }
     }
@@ -212,15 +212,15 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         var node = this[packet.To.Value];
         if (node.IsFrozen) return;
         if (node.IsRunning) Inject(packet);
-        else if (!ShouldDrop(packet with { From = packet.To, To = packet.From })) Schedule(Delay, () => SendPortUnreachable(packet.From, packet.To));
+        else if (!ShouldDrop(packet with { From = packet.To, To = packet.From })) Schedule(PacketLatency, () => SendPortUnreachable(packet.From, packet.To));
     }
 
     private void SendPortUnreachable(NodeId to, NodeId gone)
     {
         var node = this[to.Value];
         if (!node.IsRunning) return;
-        FirstHints.TryAdd(gone, Now);
-        node.Links.OnHint(Now, gone, LinkHint.PortUnreachable, node);
+        FirstPortUnreachableTimes.TryAdd(gone, Now);
+        node.Links.OnCrashHint(Now, gone, CrashHint.PortUnreachable, node);
         node.Links.Flush(node);
     }
 }

@@ -15,12 +15,12 @@ public sealed class GroupTests
         var cluster = CreateFormedCluster(3);
         var first = cluster.Nodes[0].Join(1, "chat");
         var second = cluster.Nodes[1].Join(1, "chat");
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         cluster.Nodes[0].Send(first, "hello"u8);
         cluster.Nodes[1].Send(second, "hi"u8, DeliveryLevel.Safe);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         cluster.Nodes[0].LeaveGroup(first);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
         var log = cluster.Nodes[0].GroupLog;
         Assert.Equal(log, cluster.Nodes[1].GroupLog);
@@ -35,11 +35,11 @@ public sealed class GroupTests
     {
         var cluster = CreateFormedCluster(3);
         cluster.Nodes[0].Send(cluster.Nodes[0].Join(1, "chat"), "hello"u8);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
         Assert.Equal(["chat: Join +(1.1) -() = (1.1)"], cluster.Nodes[2].GroupLog);
         Assert.Equal([new GroupMember(cluster.Table[0], 101, 1)], cluster.Nodes[2].Core.Groups.MembersOf("chat"));
-        Assert.Equal(["chat"], cluster.Nodes[2].Core.Groups.Groups);
+        Assert.Equal(["chat"], cluster.Nodes[2].Core.Groups.GroupNames);
     }
 
     [Fact]
@@ -48,9 +48,9 @@ public sealed class GroupTests
         var cluster = CreateFormedCluster(2);
         var slot = cluster.Nodes[1].Join(9, "chat");
         var sent = cluster.Nodes[1].Send(slot, "first"u8);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
-        Assert.Equal(GroupStatus.Accepted, sent.Status);
+        Assert.Equal(GroupRequestStatus.Accepted, sent.Status);
         Assert.Equal(["chat: Join +(2.9) -() = (2.9)", "chat: 2.9 says first"], cluster.Nodes[1].GroupLog);
     }
 
@@ -59,9 +59,9 @@ public sealed class GroupTests
     {
         var cluster = CreateFormedCluster(3);
         foreach (var node in cluster.Nodes) node.Join(1, "chat");
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         cluster.Nodes[2].IsUp = false;
-        cluster.Run(2 * Second);
+        cluster.RunFor(2 * Second);
 
         Assert.Equal("chat: NodeDown +() -(3.1) = (1.1 2.1)", cluster.Nodes[0].GroupLog[^1]);
         Assert.Equal("chat: NodeDown +() -(3.1) = (1.1 2.1)", cluster.Nodes[1].GroupLog[^1]);
@@ -72,15 +72,15 @@ public sealed class GroupTests
     {
         var cluster = CreateFormedCluster(4);
         foreach (var node in cluster.Nodes) node.Join(1, "chat");
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         Partition(cluster, 2);
-        cluster.Run(3 * Second);
+        cluster.RunFor(3 * Second);
         cluster.Nodes[3].Join(2, "chat");
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         Assert.Equal("chat: NodeDown +() -(3.1 4.1) = (1.1 2.1)", cluster.Nodes[0].GroupLog[^1]);
 
         cluster.BlockedPairs.Clear();
-        cluster.Run(3 * Second);
+        cluster.RunFor(3 * Second);
 
         Assert.Equal("chat: NodeUp +(3.1 4.1 4.2) -() = (1.1 2.1 3.1 4.1 4.2)", cluster.Nodes[0].GroupLog[^1]);
         Assert.Equal("chat: NodeUp +(1.1 2.1) -() = (1.1 2.1 3.1 4.1 4.2)", cluster.Nodes[3].GroupLog[^1]);
@@ -93,9 +93,9 @@ public sealed class GroupTests
         cluster.Nodes[0].Join(1, "a");
         cluster.Nodes[0].Join(1, "b");
         cluster.Nodes[0].Join(2, "b");
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         cluster.Nodes[0].EndSession(1);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
         Assert.Equal(["a: ProcessDown +() -(1.1) = ()", "b: ProcessDown +() -(1.1) = (1.2)"], cluster.Nodes[1].GroupLog[^2..]);
     }
@@ -106,14 +106,14 @@ public sealed class GroupTests
         var cluster = CreateFormedCluster(2);
         var slot = cluster.Nodes[0].Join(1, "bulk");
         cluster.Nodes[1].Join(1, "bulk");
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         var text = new byte[16 * 1024 * 1024];
         Array.Fill(text, (byte)'x');
-        Assert.Equal(GroupStatus.Accepted, cluster.Nodes[0].Send(slot, text).Status);
-        Assert.Equal(GroupStatus.TooLarge, cluster.Nodes[0].Send(slot, new byte[text.Length + 1]).Status);
-        cluster.Run(20 * Second);
+        Assert.Equal(GroupRequestStatus.Accepted, cluster.Nodes[0].Send(slot, text).Status);
+        Assert.Equal(GroupRequestStatus.TooLarge, cluster.Nodes[0].Send(slot, new byte[text.Length + 1]).Status);
+        cluster.RunFor(20 * Second);
 
-        Assert.Equal(1, cluster.Nodes[1].GroupMessages);
+        Assert.Equal(1, cluster.Nodes[1].GroupMessageCount);
         Assert.EndsWith(new string('x', 1000), cluster.Nodes[1].GroupLog[^1], StringComparison.Ordinal);
         Assert.Equal("bulk: 1.1 says ".Length + text.Length, cluster.Nodes[1].GroupLog[^1].Length);
     }
@@ -121,7 +121,7 @@ public sealed class GroupTests
     private static TestCluster CreateFormedCluster(int nodes)
     {
         var cluster = new TestCluster(nodes);
-        cluster.Form();
+        cluster.StartAndFormRing();
         return cluster;
     }
 

@@ -10,7 +10,7 @@ public sealed class LockTests
     public void Node_paused_until_its_lease_expires_cannot_extend_the_locks_of_its_clients()
     {
         var cluster = new TestCluster(3);
-        cluster.Form();
+        cluster.StartAndFormRing();
         var host = cluster.Nodes[0];
         var session = host.Core.OpenLocks(cluster.Now, host);
         Assert.Equal(LockSubmitResult.Accepted, host.Core.AcquireLocks(cluster.Now, session, [new LockOperation.Acquire(session, 1, "orders", LockMode.Exclusive, Waits: true)], host));

@@ -13,7 +13,7 @@ public sealed class ProtocolStackTests
     {
         var cluster = new TestCluster(5);
 
-        cluster.Form();
+        cluster.StartAndFormRing();
 
         Assert.True(cluster.Now < new Links.Instant(500_000_000), cluster.Now.ToString());
         Assert.Single(cluster.Nodes.Select(node => node.Core.View!.Id).Distinct());
@@ -27,10 +27,10 @@ public sealed class ProtocolStackTests
         {
             foreach (var node in cluster.Nodes)
                 node.Submit(BitConverter.GetBytes((i * 10) + node.Position), i % 5 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
-            cluster.Run(TimeSpan.FromMicroseconds(100));
+            cluster.RunFor(TimeSpan.FromMicroseconds(100));
         }
 
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
         Assert.Equal(2000, cluster.Nodes[0].Log.Count);
         Assert.All(cluster.Nodes, node => Assert.Equal(cluster.Nodes[0].Log, node.Log));
@@ -40,7 +40,7 @@ public sealed class ProtocolStackTests
     public void Unresponsive_node_is_removed_from_the_view_within_a_second()
     {
         var cluster = CreateFormedCluster(5);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         cluster.Nodes[2].IsUp = false;
         var before = cluster.Now;
 
@@ -60,7 +60,7 @@ public sealed class ProtocolStackTests
         }
 
         Assert.True(cluster.RunUntil(() => cluster.Nodes[0].Core.View!.Members.Count == 3 && cluster.Nodes[4].Core.View!.Members.Count == 2, Second * 2));
-        cluster.Run(Second * 3);
+        cluster.RunFor(Second * 3);
         cluster.BlockedPairs.Clear();
         var before = cluster.Now;
 
@@ -75,7 +75,7 @@ public sealed class ProtocolStackTests
         for (var cut = 0; cut < 5; cut++)
         {
             var cluster = CreateFormedCluster(5);
-            cluster.Run(Second * 7 + TimeSpan.FromMilliseconds(37 * cut));
+            cluster.RunFor(Second * 7 + TimeSpan.FromMilliseconds(37 * cut));
             var isolated = cluster.Nodes[cut];
             foreach (var other in cluster.Nodes.Where(node => node != isolated))
             {
@@ -86,7 +86,7 @@ public sealed class ProtocolStackTests
             var cutAt = cluster.Now;
             Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.View!.Members.Count == (node == isolated ? 1 : 4)), Second * 5));
             var timeToPartition = cluster.Now - cutAt;
-            cluster.Run(Second * 3);
+            cluster.RunFor(Second * 3);
             cluster.BlockedPairs.Clear();
             var healAt = cluster.Now;
             Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.View!.Members.Count == 5), Second * 10));
@@ -100,11 +100,11 @@ public sealed class ProtocolStackTests
     {
         var cluster = CreateFormedCluster(3);
         cluster.BlockedPairs.Add((1, 2));
-        cluster.Run(Second * 3);
+        cluster.RunFor(Second * 3);
         Assert.Equal([2, 2, 1], cluster.Nodes.Select(node => node.Core.View!.Members.Count));
         var views = cluster.Nodes.Sum(node => node.Views.Count);
 
-        cluster.Run(Second * 60);
+        cluster.RunFor(Second * 60);
 
         Assert.Equal(views, cluster.Nodes.Sum(node => node.Views.Count));
     }
@@ -116,7 +116,7 @@ public sealed class ProtocolStackTests
         cluster.Nodes[0].Core.Leave(cluster.Now, cluster.Nodes[0]);
 
         Assert.True(cluster.RunUntil(() => cluster.Nodes.Skip(1).All(node => node.Core.View!.Members.Count == 3), TimeSpan.FromMilliseconds(100)));
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         Assert.True(cluster.Nodes[0].HasLeft);
     }
 
@@ -128,12 +128,12 @@ public sealed class ProtocolStackTests
     public void Idle_ring_stays_within_its_packet_rate_budget(int nodes, int linkDownMs, int perSecond)
     {
         var cluster = CreateFormedCluster(nodes, TimeSpan.FromMilliseconds(linkDownMs));
-        cluster.Run(Second * 10);
-        var before = cluster.Datagrams;
+        cluster.RunFor(Second * 10);
+        var before = cluster.DatagramCount;
 
-        cluster.Run(Second * 20);
+        cluster.RunFor(Second * 20);
 
-        Assert.InRange((cluster.Datagrams - before) / 20.0 / nodes, 0, perSecond);
+        Assert.InRange((cluster.DatagramCount - before) / 20.0 / nodes, 0, perSecond);
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class ProtocolStackTests
         var payload = new byte[300];
         GenerateLoad(cluster, payload, 3000);
 
-        Assert.Equal(0, Allocations.Measure(() => GenerateLoad(cluster, payload, 1000)));
+        Assert.Equal(0, AllocationMeter.MeasureAllocatedBytes(() => GenerateLoad(cluster, payload, 1000)));
     }
 
     [Fact]
@@ -152,14 +152,14 @@ public sealed class ProtocolStackTests
     {
         var cluster = CreateFormedCluster(3);
         var slots = cluster.Nodes.Select(node => node.Join(1, "chat")).ToArray();
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
         foreach (var node in cluster.Nodes) node.IsRecording = false;
         var payload = new byte[300];
         GenerateGroupLoad(cluster, slots, payload, 3000);
 
-        Assert.Equal(0, Allocations.Measure(() => GenerateGroupLoad(cluster, slots, payload, 1000)));
-        cluster.Run(TimeSpan.FromSeconds(1));
-        Assert.Equal([18000L, 18000L, 18000L], cluster.Nodes.Select(node => node.GroupMessages));
+        Assert.Equal(0, AllocationMeter.MeasureAllocatedBytes(() => GenerateGroupLoad(cluster, slots, payload, 1000)));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Equal([18000L, 18000L, 18000L], cluster.Nodes.Select(node => node.GroupMessageCount));
     }
 
     private static void GenerateGroupLoad(TestCluster cluster, uint[] slots, byte[] payload, int rounds)
@@ -167,7 +167,7 @@ public sealed class ProtocolStackTests
         for (var i = 0; i < rounds; i++)
         {
             foreach (var node in cluster.Nodes) node.Send(slots[node.Position], payload);
-            cluster.Run(TimeSpan.FromMicroseconds(200));
+            cluster.RunFor(TimeSpan.FromMicroseconds(200));
         }
     }
 
@@ -176,14 +176,14 @@ public sealed class ProtocolStackTests
         for (var i = 0; i < rounds; i++)
         {
             foreach (var node in cluster.Nodes) node.Submit(payload);
-            cluster.Run(TimeSpan.FromMicroseconds(200));
+            cluster.RunFor(TimeSpan.FromMicroseconds(200));
         }
     }
 
     private static TestCluster CreateFormedCluster(int nodes, TimeSpan? linkDown = null)
     {
         var cluster = new TestCluster(nodes, linkDown);
-        cluster.Form();
+        cluster.StartAndFormRing();
         return cluster;
     }
 }

@@ -9,7 +9,7 @@ namespace Membership.Node.Tests;
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private static readonly NodeTable Old = TableOf(2, 3, 4), New = TableOf(1, 2, 3, 4);
+    private static readonly NodeTable OldNodeTable = TableOf(2, 3, 4), NewNodeTable = TableOf(1, 2, 3, 4);
 
     [Theory]
     [InlineData(0, true)]
@@ -17,20 +17,20 @@ public sealed class ReconfigureTests
     [InlineData(300, true)]
     public void Lower_node_id_added_on_each_member_at_a_different_time_joins_without_message_loss(int gapMs, bool startsBeforeReconfiguration)
     {
-        var cluster = new ReconfigurableCluster(Old);
+        var cluster = new ReconfigurableCluster(OldNodeTable);
         cluster.Form(2, 3, 4);
-        if (startsBeforeReconfiguration) cluster.Start(1, New);
+        if (startsBeforeReconfiguration) cluster.Start(1, NewNodeTable);
         foreach (var number in new[] { 4, 2, 3 })
         {
             cluster.GenerateLoad(TimeSpan.FromMilliseconds(gapMs), 2, 3, 4);
-            cluster[number].Reconfigure(New);
+            cluster[number].Reconfigure(NewNodeTable);
         }
 
         cluster.GenerateLoad(TimeSpan.FromMilliseconds(10), 2, 3, 4);
-        if (!startsBeforeReconfiguration) cluster.Start(1, New);
+        if (!startsBeforeReconfiguration) cluster.Start(1, NewNodeTable);
         Assert.True(cluster.RunUntil(() => cluster.Nodes.All(host => host.Core.View?.Members.Count == 4), 3 * Second));
         cluster.GenerateLoad(TimeSpan.FromMilliseconds(10), 2, 3, 4);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
         Assert.Single(cluster.Nodes.Select(host => host.Core.View!.Id).Distinct());
         AssertNothingIsLost(cluster, 2, 3, 4);
@@ -42,16 +42,16 @@ public sealed class ReconfigureTests
     {
         for (var gap = TimeSpan.Zero; gap < TimeSpan.FromMilliseconds(4); gap += TimeSpan.FromMicroseconds(70))
         {
-            var cluster = new ReconfigurableCluster(Old);
+            var cluster = new ReconfigurableCluster(OldNodeTable);
             cluster.Form(2, 3, 4);
             foreach (var number in new[] { 3, 4, 2 })
             {
-                cluster[number].Reconfigure(New);
+                cluster[number].Reconfigure(NewNodeTable);
                 cluster.GenerateLoad(TimeSpan.Zero, 2, 3, 4);
-                cluster.Run(gap);
+                cluster.RunFor(gap);
             }
 
-            cluster.Run(Second);
+            cluster.RunFor(Second);
 
             AssertNothingIsLost(cluster, 2, 3, 4);
             Assert.All(new[] { 2, 3, 4 }, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Joined)));
@@ -61,36 +61,36 @@ public sealed class ReconfigureTests
     [Fact]
     public void Removing_a_departed_node_keeps_a_member_with_the_old_configuration_in_the_ring()
     {
-        var cluster = new ReconfigurableCluster(New);
+        var cluster = new ReconfigurableCluster(NewNodeTable);
         cluster.Form(1, 2, 3, 4);
         cluster[1].Leave();
-        cluster.Run(Second);
+        cluster.RunFor(Second);
         foreach (var host in cluster.Nodes) host.Views.Clear();
 
         foreach (var number in new[] { 4, 2 })
         {
-            cluster[number].Reconfigure(Old);
+            cluster[number].Reconfigure(OldNodeTable);
             cluster.GenerateLoad(TimeSpan.FromMilliseconds(3), 2, 3, 4);
         }
 
-        cluster.Run(10 * Second);
+        cluster.RunFor(10 * Second);
 
         AssertNothingIsLost(cluster, 2, 3, 4);
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Joined)));
-        Assert.Equal((3, 4), (cluster[2].Core.Links.GetStatus(cluster.Now).Count + 1, cluster[3].Core.Links.GetStatus(cluster.Now).Count + 1));
+        Assert.Equal((3, 4), (cluster[2].Core.Links.GetPeerStatuses(cluster.Now).Count + 1, cluster[3].Core.Links.GetPeerStatuses(cluster.Now).Count + 1));
     }
 
     [Fact]
     public void Member_that_is_never_configured_with_a_new_node_stays_in_the_ring()
     {
-        var cluster = new ReconfigurableCluster(Old);
+        var cluster = new ReconfigurableCluster(OldNodeTable);
         cluster.Form(2, 3, 4);
-        cluster.Start(1, New);
-        foreach (var number in new[] { 2, 3 }) cluster[number].Reconfigure(New);
+        cluster.Start(1, NewNodeTable);
+        foreach (var number in new[] { 2, 3 }) cluster[number].Reconfigure(NewNodeTable);
 
-        cluster.Run(20 * Second);
+        cluster.RunFor(20 * Second);
         cluster.GenerateLoad(TimeSpan.FromMilliseconds(3), 2, 3, 4);
-        cluster.Run(Second);
+        cluster.RunFor(Second);
 
         AssertNothingIsLost(cluster, 2, 3, 4);
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal(3, cluster[number].Core.View!.Members.Count));
@@ -99,24 +99,24 @@ public sealed class ReconfigureTests
     [Fact]
     public void Status_uses_the_new_node_positions_while_a_reconfiguration_is_pending()
     {
-        var cluster = new ReconfigurableCluster(New);
+        var cluster = new ReconfigurableCluster(NewNodeTable);
         cluster.Form(1, 2, 3, 4);
         var node = cluster[2].Core;
-        var reachable = node.Reachable;
+        var reachable = node.ReachableNodes;
 
-        cluster[2].Reconfigure(Old);   // node 1 is still a member, so the links keep the larger table
+        cluster[2].Reconfigure(OldNodeTable);   // node 1 is still a member, so the links keep the larger table
 
-        Assert.Equal(reachable, node.Links.Reachable);
-        Assert.Equal(Old.Translate(reachable, New), node.Reachable);
-        Assert.All(node.DescribePeers(cluster.Now), static peer => Assert.Equal(peer.Hears & Old.All, peer.Hears));
+        Assert.Equal(reachable, node.Links.ReachableNodes);
+        Assert.Equal(OldNodeTable.TranslateSetFrom(reachable, NewNodeTable), node.ReachableNodes);
+        Assert.All(node.GetPeerStatuses(cluster.Now), static peer => Assert.Equal(peer.Hears & OldNodeTable.All, peer.Hears));
     }
 
     private static void AssertNothingIsLost(ReconfigurableCluster cluster, params int[] numbers)
     {
-        Assert.All(numbers, number => Assert.Equal(cluster.Sent, cluster[number].Delivered.Count));
-        Assert.All(numbers, number => Assert.Equal(cluster[numbers[0]].Delivered, cluster[number].Delivered));
+        Assert.All(numbers, number => Assert.Equal(cluster.SentMessageCount, cluster[number].DeliveredMessageNumbers.Count));
+        Assert.All(numbers, number => Assert.Equal(cluster[numbers[0]].DeliveredMessageNumbers, cluster[number].DeliveredMessageNumbers));
         Assert.All(numbers, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Left)));
-        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].LogEvents, logEvent => logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.HeldOut or TotemLogEvent.Malformed } or NodeLogEvent.Incompatible));
+        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].LogEvents, logEvent => logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.FlappingNodeExcluded or TotemLogEvent.MalformedPacketDropped } or NodeLogEvent.Incompatible));
     }
 
     private static NodeTable TableOf(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
@@ -126,9 +126,9 @@ public sealed class ReconfigureTests
     {
         private static readonly TimeSpan SendInterval = TimeSpan.FromMicroseconds(500);
 
-        public ReconfigurableCluster(NodeTable table) : base(New.Count) => Nodes.AddRange(New.Nodes(New.All).Select(node => new ReconfigurableHost(this, node, table)));
+        public ReconfigurableCluster(NodeTable table) : base(NewNodeTable.Count) => Nodes.AddRange(NewNodeTable.ToNodeIds(NewNodeTable.All).Select(node => new ReconfigurableHost(this, node, table)));
 
-        public int Sent { get; private set; }
+        public int SentMessageCount { get; private set; }
 
         public void Start(int number, NodeTable table) => this[number].Start(table);
 
@@ -136,7 +136,7 @@ public sealed class ReconfigureTests
         {
             foreach (var number in numbers) this[number].Start(this[number].Table);
             Assert.True(RunUntil(() => numbers.All(number => this[number].Core.View?.Members.Count == numbers.Length), 2 * Second));
-            Run(Second);
+            RunFor(Second);
             foreach (var number in numbers) this[number].Views.Clear();
         }
 
@@ -146,8 +146,8 @@ public sealed class ReconfigureTests
             var end = Now + time;
             do
             {
-                foreach (var number in numbers) this[number].Submit(++Sent);
-                Run(time < SendInterval ? time : SendInterval);
+                foreach (var number in numbers) this[number].Submit(++SentMessageCount);
+                RunFor(time < SendInterval ? time : SendInterval);
             }
             while (Now < end);
         }
@@ -157,7 +157,7 @@ public sealed class ReconfigureTests
     {
         public List<View> Views { get; } = [];
 
-        public List<int> Delivered { get; } = [];
+        public List<int> DeliveredMessageNumbers { get; } = [];
 
         public List<NodeLogEvent> LogEvents { get; } = [];
 
@@ -168,7 +168,7 @@ public sealed class ReconfigureTests
         public void Start(NodeTable table)
         {
             Table = table;
-            Build(Links, Totem, New, new AesGcmSuite(), Id.Value);
+            BuildProtocolStack(Links, Totem, NewNodeTable, new AesGcmSuite(), Id.Value);
             Start();
         }
 
@@ -183,16 +183,16 @@ public sealed class ReconfigureTests
         public void Submit(int number) =>
             Assert.Equal(SubmitStatus.Accepted, Submit(BitConverter.GetBytes(number), number % 3 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed).Status);
 
-        public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload) => Delivered.Add(BitConverter.ToInt32(payload));
+        public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload) => DeliveredMessageNumbers.Add(BitConverter.ToInt32(payload));
 
         public void InstallView(View view) => Views.Add(view);
 
         public void LogEvent(NodeLogEvent nodeEvent) => LogEvents.Add(nodeEvent);
 
-        public override void Left() => IsUp = false;
+        public override void LeaveCompleted() => IsUp = false;
 
-        public override void Neighbours(NodeSet neighbours) => Assert.True(Table.All.Contains(neighbours));
+        public override void NeighboursChanged(NodeSet neighbours) => Assert.True(Table.All.Contains(neighbours));
 
-        public override void DiscardReceived() => Assert.Fail("unexpected discard of received packets: no node stalls in these tests");
+        public override void DiscardReceivedDatagrams() => Assert.Fail("unexpected discard of received packets: no node stalls in these tests");
     }
 }

@@ -21,8 +21,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
     public TestHost(TestCluster cluster, int position, TimeSpan linkDown) : base(cluster, cluster.Table[position], cluster.Table)
     {
         Position = position;
-        var links = new LinkOptions { ClusterName = "test", Nodes = Table, Self = Id, LinkDown = linkDown, Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])] };
-        Build(links, new TotemOptions { Nodes = Table, Self = Id, LinkDown = linkDown }, Table, new AesGcmSuite(), position);
+        var links = new LinkOptions { ClusterName = "test", Nodes = Table, Self = Id, LinkDownTimeout = linkDown, Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])] };
+        BuildProtocolStack(links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position);
     }
 
     public int Position { get; }
@@ -34,20 +34,20 @@ internal sealed class TestHost : IdealHost, INodeObserver
     /// <summary>The group changes and group messages that this node reported, in order.</summary>
     public List<string> GroupLog { get; } = [];
 
-    public long GroupMessages { get; private set; }
+    public long GroupMessageCount { get; private set; }
 
     public List<View> Views { get; } = [];
 
     public List<NodeLogEvent> LogEvents { get; } = [];
 
-    public long Delivered { get; private set; }
+    public long DeliveredMessageCount { get; private set; }
 
-    public int Discards { get; private set; }
+    public int ReceiveQueueDiscardCount { get; private set; }
 
     public uint Join(uint session, string group)
     {
         var result = Core.JoinGroup(Now, session, 100 + session, group, this);
-        return result.Status == GroupStatus.Accepted ? result.Slot : throw new InvalidOperationException($"join: {result.Status}");
+        return result.Status == GroupRequestStatus.Accepted ? result.Slot : throw new InvalidOperationException($"join: {result.Status}");
     }
 
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed)
@@ -63,7 +63,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        Delivered++;
+        DeliveredMessageCount++;
         if (IsRecording) Log.Add($"{delivery.Ring}/{delivery.Seq}.{delivery.Index} {Convert.ToHexString(payload[..Math.Min(8, payload.Length)])}");
     }
 
@@ -75,17 +75,17 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
-        GroupMessages++;
+        GroupMessageCount++;
         if (IsRecording) GroupLog.Add($"{message.Group}: {FormatMembers([message.Sender])} says {Encoding.UTF8.GetString(payload)}");
     }
 
-    void INodeObserver.GroupDropped(ulong counter) => GroupLog.Add($"dropped {counter}");
+    void INodeObserver.GroupMessageDropped(ulong counter) => GroupLog.Add($"dropped {counter}");
 
     private static string FormatMembers(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
 
     public void InstallView(View view) => Views.Add(view);
 
-    public override void DiscardReceived() => Discards++;
+    public override void DiscardReceivedDatagrams() => ReceiveQueueDiscardCount++;
 
     public void LogEvent(NodeLogEvent nodeEvent) => LogEvents.Add(nodeEvent);
 }

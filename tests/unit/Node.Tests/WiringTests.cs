@@ -17,13 +17,13 @@ public sealed class WiringTests : IDisposable
     {
         var (_, totem, wiring) = CreateLayers(new TestCluster(2));
         var payload = new byte[100_000];
-        while (wiring.Submit([], payload, DeliveryLevel.Agreed, ServiceId.Groups).Status == SubmitStatus.Accepted) continue;
+        while (wiring.SubmitClientMessage([], payload, DeliveryLevel.Agreed, RingServiceId.Groups).Status == SubmitStatus.Accepted) continue;
 
         wiring.SubmitSafe(new byte[100]);
-        wiring.DrainControl();
+        wiring.DrainControlMessages();
 
-        Assert.Equal(0, wiring.WaitingControl);
-        Assert.InRange(totem.QueuedBytes, Wiring.ClientQueueBytesMax, Wiring.ClientQueueBytesMax + payload.Length + 100);
+        Assert.Equal(0, wiring.WaitingControlMessageCount);
+        Assert.InRange(totem.QueuedBytes, LayerEffectRouter.ClientQueueBytesMax, LayerEffectRouter.ClientQueueBytesMax + payload.Length + 100);
     }
 
     [Fact]
@@ -33,38 +33,38 @@ public sealed class WiringTests : IDisposable
         var (local, remote) = (members[0], members[1]);
         foreach (var bytes in new[] { 1024 * 1024, 1024, 1 })
         {
-            while (totem.Submit(new byte[bytes], DeliveryLevel.Agreed, ServiceId.Raw).Status == SubmitStatus.Accepted) continue;
+            while (totem.Submit(new byte[bytes], DeliveryLevel.Agreed, RingServiceId.Raw).Status == SubmitStatus.Accepted) continue;
         }
 
         void Install(ulong sequence)
         {
             var view = new View(ViewId.Regular(new RingId(local.Node, sequence, local.Incarnation)), [local, remote], null, sequence == 1 ? [local, remote] : [remote], []);
             ((ITotemEffects)wiring).InstallView(view);
-            wiring.DrainControl();
+            wiring.DrainControlMessages();
         }
 
         Install(1);
-        var afterOne = wiring.WaitingControl;
+        var afterOne = wiring.WaitingControlMessageCount;
         for (ulong sequence = 2; sequence <= 1000; sequence++) Install(sequence);
 
         Assert.InRange(afterOne, 1, 3);   // the supported protocol version, a quorum report and a group join list
-        Assert.Equal(afterOne, wiring.WaitingControl);
+        Assert.Equal(afterOne, wiring.WaitingControlMessageCount);
     }
 
     public void Dispose() => _links?.Dispose();
 
     /// <summary>Creates the protocol layers of the first node of a two-node cluster. The node never receives the token.</summary>
-    private (ViewMember[] Members, TotemNode Totem, Wiring Wiring) CreateLayers(TestCluster cluster)
+    private (ViewMember[] Members, TotemNode Totem, LayerEffectRouter Wiring) CreateLayers(TestCluster cluster)
     {
         var (self, other) = (cluster.Table[0], cluster.Table[1]);
         ViewMember local = new(self, 1000), remote = new(other, 1001);
         var incarnation = new IncarnationId(1, local.Incarnation);
         _links = new LinkLayer(new LinkOptions { ClusterName = "test", Nodes = cluster.Table, Self = self, Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])] }, incarnation, new AesGcmSuite(), new Random(1));
-        var totem = new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, incarnation.Short, 0, 2048, _links.FrameBytesMax);
-        var quorum = new QuorumNode(new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.Short, null);
-        var resources = new ResourceReplica(new ReplicationOptions { Self = self }, incarnation.Short, [], null, null);
-        Replica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, incarnation.Short, resources.Failover, 1 << 20)];
-        var wiring = new Wiring(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
+        var totem = new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, incarnation.ShortId, 0, 2048, _links.FrameBytesMax);
+        var quorum = new QuorumNode(new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.ShortId, null);
+        var resources = new ResourceReplica(new ReplicationOptions { Self = self }, incarnation.ShortId, [], null, null);
+        TableReplica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, incarnation.ShortId, resources.Failover, 1 << 20)];
+        var wiring = new LayerEffectRouter(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
         wiring.BeginInput(default, cluster.Nodes[0]);
         foreach (var replica in replicas) replica.Start(default, wiring);
         totem.Start(default, wiring);

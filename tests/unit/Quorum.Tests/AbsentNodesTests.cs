@@ -5,8 +5,8 @@ namespace Membership.Quorum.Tests;
 /// <summary>Tests what a partition remembers about absent nodes that could have been quorate on their own since it last saw them.</summary>
 public sealed class AbsentNodesTests
 {
-    private static readonly QuorumOptions TwoNode = CreateOptions(1, 2) with { Mode = QuorumMode.TwoNode };
-    private static readonly QuorumOptions Witnessed = CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
+    private static readonly QuorumOptions TwoNodeOptions = CreateOptions(1, 2) with { Mode = QuorumMode.TwoNode };
+    private static readonly QuorumOptions OptionsWithWitness = CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
 
     [Fact]
     public void Node_partitioned_in_two_node_mode_is_remembered_after_the_others_leave_that_mode()
@@ -46,8 +46,8 @@ public sealed class AbsentNodesTests
     public void Absent_node_is_remembered_if_it_rejoined_without_persisting_the_new_configuration()
     {
         var simulation = LeaveTwoNodeModeWhilePartitioned();
-        simulation.Split([[.. simulation.Nodes]]);
-        foreach (var node in simulation.Nodes) node.Install();
+        simulation.BeginPartition([[.. simulation.Nodes]]);
+        foreach (var node in simulation.Nodes) node.InstallNextRing();
         while (simulation.Nodes.Any(static node => node.OrderNext() | node.Deliver()))
         {
             // Nodes 1 and 3 complete their disk writes, but node 2 does not.
@@ -130,7 +130,7 @@ public sealed class AbsentNodesTests
         simulation.Nodes[0].Core!.OnWitnessVotingNumber(WitnessVotingNumber, simulation.Nodes[0]);
         simulation.Quiesce();
 
-        Assert.All(simulation.Nodes, node => Assert.True(node.Durable!.Voting.Number > WitnessVotingNumber, $"{node.Durable.Voting.Number}"));   // the witness refuses partitions with a lower number
+        Assert.All(simulation.Nodes, node => Assert.True(node.PersistedRecord!.Voting.Number > WitnessVotingNumber, $"{node.PersistedRecord.Voting.Number}"));   // the witness refuses partitions with a lower number
     }
 
     /// <summary>Both nodes lose power, and one of them comes back first.</summary>
@@ -151,17 +151,17 @@ public sealed class AbsentNodesTests
         var simulation = CreateWitnessedPair();
         simulation.FormViews([1], [2]);
         var node = simulation.Nodes[0];
-        var response = new WitnessResponse(node.Log!.Id, true, 2, "chosen") { Until = simulation.Now + TimeSpan.FromSeconds(70) };
-        node.Core!.OnWitness(simulation.Now, response, node);
+        var response = new WitnessResponse(node.CurrentRing!.Id, true, 2, "chosen") { ExpiresAt = simulation.Now + TimeSpan.FromSeconds(70) };
+        node.Core!.OnWitnessResponse(simulation.Now, response, node);
         simulation.Quiesce();   // 60 s
-        Assert.Equal((true, response.Until), (node.Core.State.IsQuorate, node.Core.WitnessVotesExpireAt));
+        Assert.Equal((true, response.ExpiresAt), (node.Core.State.IsQuorate, node.Core.WitnessVotesExpireAt));
 
-        node.Core.OnWitness(simulation.Now, response with { Until = simulation.Now + TimeSpan.FromSeconds(70) }, node);
+        node.Core.OnWitnessResponse(simulation.Now, response with { ExpiresAt = simulation.Now + TimeSpan.FromSeconds(70) }, node);
         simulation.Quiesce();
         Assert.True(node.Core.State.IsQuorate);
         Assert.Equal(node.Core.WitnessVotesExpireAt, node.Core.NextDeadline);
 
-        node.Core.OnRingConfirmed(node.Log.Id, simulation.Now + TimeSpan.FromSeconds(9));
+        node.Core.OnRingConfirmed(node.CurrentRing.Id, simulation.Now + TimeSpan.FromSeconds(9));
         Assert.Equal(node.Core.WitnessVotesExpireAt, node.Core.State.Lease!.QuorateUntil);   // no lease outlives the grant
 
         simulation.Quiesce();
@@ -171,8 +171,8 @@ public sealed class AbsentNodesTests
     /// <summary>Partitions a cluster in two-node mode. In one partition, an administrator then adds a third node and changes the quorum mode.</summary>
     private static QuorumSimulation LeaveTwoNodeModeWhilePartitioned()
     {
-        var files = new[] { TwoNode, TwoNode, TwoNode, CreateOptions(1, 2, 3) };
-        var simulation = new QuorumSimulation(1, 3, node => files[node.Value] with { Self = node }) { ChecksUniqueness = false };
+        var files = new[] { TwoNodeOptions, TwoNodeOptions, TwoNodeOptions, CreateOptions(1, 2, 3) };
+        var simulation = new QuorumSimulation(1, 3, node => files[node.Value] with { Self = node }) { ChecksForSplitBrain = false };
         simulation.Start(simulation.Nodes[0]);
         simulation.Start(simulation.Nodes[1]);
         simulation.FormViews([1, 2]);
@@ -188,7 +188,7 @@ public sealed class AbsentNodesTests
     /// <summary>Creates a cluster of two nodes and a witness, in which the witness has granted its votes to the view of both nodes.</summary>
     private static QuorumSimulation CreateWitnessedPair()
     {
-        var simulation = new QuorumSimulation(1, 2, node => Witnessed with { Self = node });
+        var simulation = new QuorumSimulation(1, 2, node => OptionsWithWitness with { Self = node });
         foreach (var node in simulation.Nodes) simulation.Start(node);
         simulation.FormViews([1, 2]);
         simulation.GrantWitnessVotes(1, 1, lastGrantElsewhere: 0);
@@ -199,7 +199,7 @@ public sealed class AbsentNodesTests
 
     private static QuorumState State(QuorumSimulation simulation, int node) => simulation.Nodes[node - 1].Core!.State;
 
-    private static string NodesQuorateAlone(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).QuorateAlone);
+    private static string NodesQuorateAlone(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).NodesQuorateAlone);
 
-    private static string UnaccountedNodes(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).MayHaveActed);
+    private static string UnaccountedNodes(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).PossiblyActiveAbsentNodes);
 }

@@ -61,7 +61,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             try
             {
                 var (simulation, committedChanges) = Run(applySetting, name == WitnessSetting, lostAtOnce, seed);
-                primaries += simulation.Primaries;
+                primaries += simulation.PrimaryViewCount;
                 changes += committedChanges;
             }
             catch (Exception violation) when (violation is GuaranteeViolatedException or InvariantBrokenException)
@@ -85,7 +85,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         var files = Enumerable.Repeat(bootstrapFile, NodeCount + 1).ToArray();
         var simulation = new QuorumSimulation(seed, NodeCount, node => files[node.Value] with { Self = node }) { HasWitness = hasWitness };
         foreach (var node in simulation.Nodes.Take(first)) simulation.Start(node);
-        simulation.Split([[.. simulation.Running]]);
+        simulation.BeginPartition([[.. simulation.RunningNodes]]);
         simulation.Quiesce();
         HashSet<long> seen = [];
         var lost = new LostDirectoryTracker(lostAtOnce, bootstrapFile);
@@ -95,12 +95,12 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             if (random.Next(4) == 0) newest = CreateFile(Enumerable.Range(1, NodeCount).Where(nodeId => nodeId == 1 || random.Next(2) == 0), applySetting, random);
             foreach (var node in simulation.Nodes) InjectFaults(simulation, node, files, newest, lost, random);
             if (random.Next(3) == 0) CopyToAll(simulation, files, newest, lost);
-            var groups = lost.Nodes.Count > 0 && random.Next(3) == 0 ? LostDirectoryTracker.PartitionByVotingNumber(simulation) : [.. simulation.Running.GroupBy(_ => random.Next((round % 3) + 1)).Select(group => group.ToArray())];
-            if (groups.Length > 0) simulation.Split(groups);
+            var groups = lost.Nodes.Count > 0 && random.Next(3) == 0 ? LostDirectoryTracker.PartitionByVotingNumber(simulation) : [.. simulation.RunningNodes.GroupBy(_ => random.Next((round % 3) + 1)).Select(group => group.ToArray())];
+            if (groups.Length > 0) simulation.BeginPartition(groups);
             var steps = random.Next(2) == 0 ? random.Next(30) : random.Next(400);
             for (var step = 0; step < steps; step++) simulation.Step();
             if (random.Next(3) == 0) simulation.Quiesce();
-            seen.UnionWith(simulation.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Voting.VoterSet!.GetHashCode()));   // the voter set is persisted from the node's first start on
+            seen.UnionWith(simulation.RunningNodes.Where(node => node.PersistedRecord is not null).Select(node => (long)node.PersistedRecord!.Voting.VoterSet!.GetHashCode()));   // the voter set is persisted from the node's first start on
         }
 
         foreach (var node in simulation.Nodes)
@@ -110,7 +110,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             else node.ReloadFile(newest with { Self = node.Id });
         }
 
-        simulation.Split([[.. simulation.Nodes]]);
+        simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();
         foreach (var node in simulation.Nodes)
         {
@@ -136,7 +136,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     {
         // A file may be copied long before it is read. A new node always gets the newest file, and a node that lost its state gets the active one.
         if (lost.Nodes.Contains(node.Id)) files[node.Id.Value] = lost.ActiveFile;
-        else if (random.Next(3) == 0 || (node.Durable is null && node.Core is null)) files[node.Id.Value] = newest;
+        else if (random.Next(3) == 0 || (node.PersistedRecord is null && node.Core is null)) files[node.Id.Value] = newest;
         if (node.Core is null)
         {
             if (random.Next(3) == 0 && files[node.Id.Value].Voters.Any(voter => voter.Node == node.Id)) simulation.Start(node);
@@ -157,7 +157,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
 
         public void Update(QuorumSimulation simulation)
         {
-            foreach (var node in simulation.Running.Where(static node => node.Core!.State.IsQuorate).OrderBy(static node => node.Core!.State.Epoch))
+            foreach (var node in simulation.RunningNodes.Where(static node => node.Core!.State.IsQuorate).OrderBy(static node => node.Core!.State.Epoch))
             {
                 Nodes.Remove(node.Id);
                 ActiveFile = node.Core!.Configuration.Active.Options;
@@ -167,8 +167,8 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         /// <summary>Partitions the nodes that lost or missed the newest voting configuration from those that have it. Together, the former may look like an earlier state of the cluster.</summary>
         public static SimulatedQuorumNode[][] PartitionByVotingNumber(QuorumSimulation simulation)
         {
-            var newest = simulation.Running.Select(static node => node.Durable?.Voting.Number).Max();
-            return [.. simulation.Running.GroupBy(node => node.Durable?.Voting.Number == newest).Select(static group => group.ToArray())];
+            var newest = simulation.RunningNodes.Select(static node => node.PersistedRecord?.Voting.Number).Max();
+            return [.. simulation.RunningNodes.GroupBy(node => node.PersistedRecord?.Voting.Number == newest).Select(static group => group.ToArray())];
         }
 
         public bool ShouldLoseDirectory(SimulatedQuorumNode node, Random random)

@@ -11,14 +11,14 @@ public sealed class HistoryTests(ITestOutputHelper output)
     /// <param name="Overrides">Whether operators lower the expected votes in partitions without quorum. Invariant I29 is not checked after such an override.</param>
     /// <param name="LostDisks">How many different nodes may lose their state directory.</param>
     /// <param name="Upgrades">Whether the nodes start with a release that has no protocol versions and are upgraded one by one. Some are downgraded again.</param>
-    private sealed record Setting(string Name, int Nodes, Func<QuorumOptions, QuorumOptions> Options, bool Changes, bool Overrides, int LostDisks, bool Upgrades = false);
+    private sealed record HistoryProfile(string Name, int Nodes, Func<QuorumOptions, QuorumOptions> Options, bool Changes, bool Overrides, int LostDisks, bool Upgrades = false);
 
-    private static readonly Setting[] Settings =
+    private static readonly HistoryProfile[] Profiles =
     [
         new("majority", 5, o => o, false, false, 5),
         new("majority, changes", 5, o => o, true, false, 0),
         new("majority, overrides", 4, o => o, true, true, 0),
-        new("majority, wait for all", 3, o => o with { WaitForAll = true, StartWait = TimeSpan.FromSeconds(o.Self.Value - 1) }, false, false, 3),
+        new("majority, wait for all", 3, o => o with { WaitForAll = true, WaitForAllTimeout = TimeSpan.FromSeconds(o.Self.Value - 1) }, false, false, 3),
         new("weighted", 4, o => o with { Voters = [.. o.Voters.Select(v => v with { Votes = v.Node.Value })] }, true, false, 0),
         new("tie-breaker lowest", 4, o => o with { TieBreaker = TieBreakerKind.Lowest }, false, false, 1),
         new("tie-breaker highest, changes", 4, o => o with { TieBreaker = TieBreakerKind.Highest }, true, false, 0),
@@ -36,13 +36,13 @@ public sealed class HistoryTests(ITestOutputHelper output)
         new("upgrade, witness", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, true, false, 0, Upgrades: true),
     ];
 
-    public static TheoryData<string> Names => [.. Settings.Select(setting => setting.Name)];
+    public static TheoryData<string> ProfileNames => [.. Profiles.Select(setting => setting.Name)];
 
     [Theory]
-    [MemberData(nameof(Names))]
+    [MemberData(nameof(ProfileNames))]
     public void Random_histories_have_at_most_one_quorate_partition_and_one_quorum_state_per_log_position(string name)
     {
-        var setting = Settings.Single(s => s.Name == name);
+        var setting = Profiles.Single(s => s.Name == name);
         var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
         var (primaries, changes) = (0, 0);
         for (var seed = 1; seed <= seeds; seed++)
@@ -50,8 +50,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
             try
             {
                 var simulation = Run(setting, seed);
-                primaries += simulation.Primaries;
-                changes += simulation.Changes;
+                primaries += simulation.PrimaryViewCount;
+                changes += simulation.QuorumChangeCount;
             }
             catch (Exception violation) when (violation is GuaranteeViolatedException or InvariantBrokenException)
             {
@@ -63,12 +63,12 @@ public sealed class HistoryTests(ITestOutputHelper output)
         Assert.True(primaries > seeds, "too few primary views for a meaningful test");
     }
 
-    private static QuorumSimulation Run(Setting setting, int seed)
+    private static QuorumSimulation Run(HistoryProfile setting, int seed)
     {
         var random = new Random(seed * 7919);
         var voters = Enumerable.Range(1, setting.Nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
         QuorumOptions Options(NodeId self) => setting.Options(new QuorumOptions { Self = self, Voters = voters });
-        Assert.Empty(QuorumValidator.Check(Options(new NodeId(1))));
+        Assert.Empty(QuorumValidator.FindErrors(Options(new NodeId(1))));
         var simulation = new QuorumSimulation(seed, setting.Nodes, Options);
         HashSet<SimulatedQuorumNode> mayLoseDisk = [.. simulation.Nodes.OrderBy(_ => random.Next()).Take(setting.LostDisks)];
         foreach (var node in simulation.Nodes)
@@ -88,7 +88,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         return simulation;
     }
 
-    private static void InjectFaults(QuorumSimulation simulation, Setting setting, HashSet<SimulatedQuorumNode> mayLoseDisk, Random random)
+    private static void InjectFaults(QuorumSimulation simulation, HistoryProfile setting, HashSet<SimulatedQuorumNode> mayLoseDisk, Random random)
     {
         foreach (var node in simulation.Nodes)
         {
@@ -107,14 +107,14 @@ public sealed class HistoryTests(ITestOutputHelper output)
         if (setting.Changes && random.Next(2) == 0) RequestRandomChange(simulation, setting, random);
         var partitionCount = random.Next(3) switch { 0 => 1, 1 => 2, _ => 3 };
         var groups = Enumerable.Range(0, partitionCount).Select(_ => new List<SimulatedQuorumNode>()).ToList();
-        foreach (var node in simulation.Running) groups[random.Next(partitionCount)].Add(node);
-        simulation.Split([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
+        foreach (var node in simulation.RunningNodes) groups[random.Next(partitionCount)].Add(node);
+        simulation.BeginPartition([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
     }
 
     /// <summary>Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps the newest release.</summary>
-    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion) => node.SupportedProtocolVersion = node.Durable is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : protocolVersion;
+    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion) => node.SupportedProtocolVersion = node.PersistedRecord is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : protocolVersion;
 
-    private static void RequestRandomChange(QuorumSimulation simulation, Setting setting, Random random)
+    private static void RequestRandomChange(QuorumSimulation simulation, HistoryProfile setting, Random random)
     {
         var node = simulation.Nodes[random.Next(simulation.Nodes.Count)];
         if (node.Core is null) return;
@@ -125,8 +125,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
                 node.RequestChange(new QuorumChange.SetVotes(new NodeId((ushort)(1 + random.Next(setting.Nodes))), (ulong)random.Next(4)));
                 break;
             case 1 when setting.Overrides || !isOverride:
-                simulation.ChecksUniqueness &= !isOverride;
-                node.RequestChange(new QuorumChange.SetExpected((ulong)(1 + random.Next(setting.Nodes + 2))));
+                simulation.ChecksForSplitBrain &= !isOverride;
+                node.RequestChange(new QuorumChange.SetExpectedVotes((ulong)(1 + random.Next(setting.Nodes + 2))));
                 break;
             default:
                 node.RequestChange(new QuorumChange.CancelWaitForAll());
@@ -135,7 +135,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     }
 
     /// <summary>Starts all nodes, merges them into one view and runs until idle. Then checks that the cluster has quorum, that nothing is pending and that every change request has a result.</summary>
-    private static void CheckConvergence(QuorumSimulation simulation, Setting setting)
+    private static void CheckConvergence(QuorumSimulation simulation, HistoryProfile setting)
     {
         foreach (var node in simulation.Nodes)
         {
@@ -144,16 +144,16 @@ public sealed class HistoryTests(ITestOutputHelper output)
             if (node.Core is null) simulation.Start(node);
         }
 
-        simulation.Split([[.. simulation.Nodes]]);
+        simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();
         foreach (var node in simulation.Nodes)
         {
             var state = node.Core!.State;
             if (state.IsSynchronizing) throw new GuaranteeViolatedException($"node {node.Id} never finishes synchronizing\n{string.Join('\n', simulation.Trace.TakeLast(40))}");
             if (!setting.Overrides && !state.IsQuorate && !simulation.HasWitness) throw new GuaranteeViolatedException($"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
-            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.Durable}");
-            if (state.IsQuorate && state is not { ProtocolVersion: ProtocolVersions.Newest, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new GuaranteeViolatedException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
-            if (node.ChangeResults.Count != node.RequestedChanges) throw new GuaranteeViolatedException($"node {node.Id} requested {node.RequestedChanges} changes, but {node.ChangeResults.Count} completed\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (state.IsQuorate && node.PersistedRecord is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.PersistedRecord}");
+            if (state.IsQuorate && state is not { ProtocolVersion: ProtocolVersions.Newest, OutdatedMembers.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new GuaranteeViolatedException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (node.ChangeResults.Count != node.RequestedChangeCount) throw new GuaranteeViolatedException($"node {node.Id} requested {node.RequestedChangeCount} changes, but {node.ChangeResults.Count} completed\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
     }
 }

@@ -12,7 +12,7 @@ public sealed class LeaseTests
     private static QuorumSimulation CreateCluster(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
         var voters = Enumerable.Range(1, nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
-        var simulation = new QuorumSimulation(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters, Lease = Lease }));
+        var simulation = new QuorumSimulation(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters, LeaseDuration = Lease }));
         foreach (var node in simulation.Nodes) simulation.Start(node);
         simulation.BootstrapAndRestart();
         return simulation;
@@ -21,7 +21,7 @@ public sealed class LeaseTests
     /// <summary>Partitions the nodes into these views and returns the time at which their quorum states were decided.</summary>
     private static Instant FormViews(QuorumSimulation simulation, params int[][] partitions)
     {
-        simulation.Split([.. partitions.Select(partition => partition.Select(id => simulation.Nodes[id - 1]).ToArray())]);
+        simulation.BeginPartition([.. partitions.Select(partition => partition.Select(id => simulation.Nodes[id - 1]).ToArray())]);
         var at = simulation.Now;
         simulation.Quiesce();
         return at;
@@ -32,7 +32,7 @@ public sealed class LeaseTests
     private static void ConfirmRing(QuorumSimulation simulation, int node, Instant since)
     {
         var running = simulation.Nodes[node - 1];
-        running.Core!.OnRingConfirmed(running.Log!.Id, since);
+        running.Core!.OnRingConfirmed(running.CurrentRing!.Id, since);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class LeaseTests
     public void Confirmation_during_ring_formation_starts_the_lease_once_the_view_is_quorate()
     {
         var simulation = CreateCluster(3);
-        simulation.Split([[.. simulation.Nodes]]);
+        simulation.BeginPartition([[.. simulation.Nodes]]);
         foreach (var node in simulation.Nodes) node.Core!.OnRingConfirmed(node.PendingTransition!.Log.Id, simulation.Now);
         var at = simulation.Now;
 
@@ -151,7 +151,7 @@ public sealed class LeaseTests
     public void Isolated_node_in_two_node_mode_is_quorate_but_never_exclusive()
     {
         var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode });
-        simulation.ChecksUniqueness = false; // in two-node mode a partition leaves both nodes quorate, as documented
+        simulation.ChecksForSplitBrain = false; // in two-node mode a partition leaves both nodes quorate, as documented
         FormViews(simulation, [1, 2]);
         Assert.NotNull(LeaseOf(simulation, 1));
 
@@ -167,15 +167,15 @@ public sealed class LeaseTests
         var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1], [2]);
         var node = simulation.Nodes[0];
-        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
+        node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(node.CurrentRing!.Id, true, 1, "chosen"), node);
         simulation.Quiesce();
         var first = LeaseOf(simulation, 1)!;
-        node.Core.OnWitness(simulation.Now, null, node);
+        node.Core.OnWitnessResponse(simulation.Now, null, node);
         simulation.Quiesce();
         Assert.Null(LeaseOf(simulation, 1));
 
         var at = simulation.Now;
-        node.Core.OnWitness(simulation.Now, new WitnessResponse(node.Log.Id, true, 2, "chosen again"), node);
+        node.Core.OnWitnessResponse(simulation.Now, new WitnessResponse(node.CurrentRing.Id, true, 2, "chosen again"), node);
         simulation.Quiesce();
 
         Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, 1)!.ExclusiveFrom);
@@ -188,7 +188,7 @@ public sealed class LeaseTests
         var simulation = CreateCluster(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1, 2], [3, 4]);
         var node = simulation.Nodes[0];
-        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
+        node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(node.CurrentRing!.Id, true, 1, "chosen"), node);
         simulation.Quiesce();
         Assert.NotNull(LeaseOf(simulation, 1));
 
@@ -205,10 +205,10 @@ public sealed class LeaseTests
         var simulation = CreateCluster(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1, 2], [3, 4]);
         var node = simulation.Nodes[0];
-        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
+        node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(node.CurrentRing!.Id, true, 1, "chosen"), node);
         simulation.Quiesce();
 
-        node.Core.OnWitness(simulation.Now, null, node);
+        node.Core.OnWitnessResponse(simulation.Now, null, node);
         while (isWithdrawalDelivered && simulation.Nodes.Any(static each => each.OrderNext() | each.Deliver()))
         {
             // Delivers the withdrawal without advancing time.
@@ -225,8 +225,8 @@ public sealed class LeaseTests
         var simulation = CreateCluster(3);
         FormViews(simulation, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
-        while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != shorter))
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], LeaseDuration = shorter });
+        while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.LeaseDuration != shorter))
         {
             foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
         }
@@ -244,15 +244,15 @@ public sealed class LeaseTests
     {
         var simulation = CreateCluster(3);
         FormViews(simulation, [1, 2, 3]);
-        var (changesBefore, longer) = (simulation.Nodes[0].StateChanges, Lease * 3);
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], Lease = longer });
-        while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != longer))
+        var (changesBefore, longer) = (simulation.Nodes[0].StateChangeCount, Lease * 3);
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], LeaseDuration = longer });
+        while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.LeaseDuration != longer))
         {
             foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
         }
 
         Assert.All(simulation.Nodes, node => Assert.Equal(longer, node.LongestLeases.Lease));
-        Assert.All(simulation.Nodes, node => Assert.Equal(changesBefore, node.StateChanges));
+        Assert.All(simulation.Nodes, node => Assert.Equal(changesBefore, node.StateChangeCount));
     }
 
     [Fact]
@@ -261,11 +261,11 @@ public sealed class LeaseTests
         var simulation = CreateCluster(3);
         FormViews(simulation, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], LeaseDuration = shorter });
         foreach (var node in simulation.Nodes) node.OrderNext();
         while (simulation.Nodes.Any(node => node.Deliver())) continue;
 
-        Assert.All(simulation.Nodes, node => Assert.Equal(Lease, node.Core!.Configuration.Active.Options.Lease));
+        Assert.All(simulation.Nodes, node => Assert.Equal(Lease, node.Core!.Configuration.Active.Options.LeaseDuration));
         var since = simulation.Now + TimeSpan.FromSeconds(10);
         ConfirmRing(simulation, 1, since);
         Assert.Equal(since + shorter, LeaseOf(simulation, 1)!.QuorateUntil);

@@ -31,7 +31,7 @@ public sealed class LostDirectoryTests
         Start(simulation, 4, 5);
         simulation.FormViews([2, 3, 4, 5]);
         simulation.ReloadFiles();
-        Assert.All(simulation.Running, node => Assert.Equal(5, node.Core!.Configuration.Active.Options.Voters.Count));
+        Assert.All(simulation.RunningNodes, node => Assert.Equal(5, node.Core!.Configuration.Active.Options.Voters.Count));
 
         Stop(simulation, losesDisk: true, 2);
         simulation.FormViews([3, 4, 5]);
@@ -39,7 +39,7 @@ public sealed class LostDirectoryTests
         simulation.FormViews([1, 2], [3, 4, 5]);   // the simulation throws if both partitions are quorate
 
         // Persisting an operator's override must not make a node that lost its state count as if it still had it.
-        Assert.Null(simulation.RequestChange(1, new QuorumChange.SetExpected(3)));
+        Assert.Null(simulation.RequestChange(1, new QuorumChange.SetExpectedVotes(3)));
         Stop(simulation, losesDisk: false, 2);
         Start(simulation, 2);
         simulation.FormViews([1, 2], [3, 4, 5]);
@@ -66,7 +66,7 @@ public sealed class LostDirectoryTests
         Start(simulation, 4, 5, 6, 7);
         simulation.FormViews([2, 3, 4, 5, 6, 7]);
         simulation.ReloadFiles();
-        Assert.All(simulation.Running, node => Assert.Equal(7, node.Core!.Configuration.Active.Options.Voters.Count));
+        Assert.All(simulation.RunningNodes, node => Assert.Equal(7, node.Core!.Configuration.Active.Options.Voters.Count));
 
         Stop(simulation, losesDisk: true, 2, 3);
         simulation.FormViews([4, 5, 6, 7]);
@@ -126,7 +126,7 @@ public sealed class LostDirectoryTests
         simulation.FormViews([1, 2, 3]);
         Stop(simulation, losesDisk: false, 2, 3);
         simulation.FormViews([1]);
-        Assert.Null(simulation.RequestChange(1, new QuorumChange.SetExpected(2)));
+        Assert.Null(simulation.RequestChange(1, new QuorumChange.SetExpectedVotes(2)));
         Start(simulation, 2, 3);
         simulation.FormViews([1, 2]);
         Assert.Empty(QuorateNodes(simulation));
@@ -149,5 +149,5 @@ public sealed class LostDirectoryTests
         foreach (var node in nodes) simulation.Stop(simulation.Nodes[node - 1], losesDisk);
     }
 
-    private static int[] QuorateNodes(QuorumSimulation simulation) => [.. simulation.Running.Where(node => node.Core!.State.IsQuorate).Select(node => (int)node.Id.Value)];
+    private static int[] QuorateNodes(QuorumSimulation simulation) => [.. simulation.RunningNodes.Where(node => node.Core!.State.IsQuorate).Select(node => (int)node.Id.Value)];
 }

@@ -20,7 +20,7 @@ public class NodeTextTests
     [Fact]
     public void References_survive_nesting_and_a_node_without_a_name_keeps_its_id()
     {
-        NodeText message = $"{NodeText.Nodes(Ids)} are missing; {NodeText.Nodes([Ids[0]])} decides";
+        NodeText message = $"{NodeText.FromNodeList(Ids)} are missing; {NodeText.FromNodeList([Ids[0]])} decides";
 
         Assert.Equal("nodes n1, 2 and n3 are missing; node n1 decides", message.Format(static id => id == Ids[1] ? null : $"n{id}"));
     }

@@ -33,8 +33,8 @@ public sealed class ProtocolVersionTests
 
         var state = simulation.Nodes[0].Core!.State;
         Assert.Equal((true, 2UL), (state.IsQuorate, state.Votes));
-        Assert.Equal([new(3)], state.Outdated);
-        Assert.False(state.HasUnawareMember);
+        Assert.Equal([new(3)], state.OutdatedMembers);
+        Assert.False(state.HasPreVersioningMember);
         Assert.Contains("node 3 is present but not counted (older version, upgrade needed)", state.Reason, StringComparison.Ordinal);
         Assert.Equal((false, true), (simulation.Nodes[2].Core!.State.IsQuorate, simulation.Nodes[2].Core!.State.IsSynchronizing));
         simulation.FormViews([1], [2, 3]);
@@ -42,7 +42,7 @@ public sealed class ProtocolVersionTests
 
         Upgrade(simulation, 3);
         simulation.FormViews([1, 2, 3]);
-        Assert.Equal((3UL, 0), (simulation.Nodes[0].Core!.State.Votes, simulation.Nodes[0].Core!.State.Outdated.Count));
+        Assert.Equal((3UL, 0), (simulation.Nodes[0].Core!.State.Votes, simulation.Nodes[0].Core!.State.OutdatedMembers.Count));
     }
 
     [Theory]
@@ -51,14 +51,14 @@ public sealed class ProtocolVersionTests
     public void Members_detect_a_node_that_stays_quorate_because_it_is_unaware_of_protocol_versions(uint supportedVersion, bool isUnaware)
     {
         var simulation = new QuorumSimulation(1, 3, static self => new QuorumOptions { Self = self, Voters = self.Value == 3 ? [new(self, 1)] : [new(new(1), 1), new(new(2), 1)] });
-        simulation.ChecksUniqueness = false;   // node 3 is not in the others' voter set, and is quorate on its own until it joins them
+        simulation.ChecksForSplitBrain = false;   // node 3 is not in the others' voter set, and is quorate on its own until it joins them
         simulation.Nodes[2].SupportedProtocolVersion = supportedVersion;
         foreach (var node in simulation.Nodes) simulation.Start(node);
         simulation.FormViews([1, 2], [3]);
 
         simulation.FormViews([1, 2, 3]);
 
-        Assert.Equal((isUnaware, isUnaware), (simulation.Nodes[2].Core!.State.IsQuorate, simulation.Nodes[0].Core!.State.HasUnawareMember));
+        Assert.Equal((isUnaware, isUnaware), (simulation.Nodes[2].Core!.State.IsQuorate, simulation.Nodes[0].Core!.State.HasPreVersioningMember));
     }
 
     [Fact]
@@ -96,10 +96,10 @@ public sealed class ProtocolVersionTests
     {
         var simulation = CreateCluster(upgraded: 2);
         simulation.FormViews([1, 2, 3]);
-        var older = simulation.Nodes[0].Durable!;
+        var older = simulation.Nodes[0].PersistedRecord!;
         Upgrade(simulation, 3);
         simulation.FormViews([1, 2, 3]);
-        var newer = simulation.Nodes[0].Durable!;
+        var newer = simulation.Nodes[0].PersistedRecord!;
 
         Assert.Equal(older.Encode(), (older with { Voting = older.Voting with { ProtocolVersion = 0 } }).Encode());
         Assert.Equal(ProtocolVersions.Newest, QuorumRecord.Decode(newer.Encode())!.Voting.ProtocolVersion);

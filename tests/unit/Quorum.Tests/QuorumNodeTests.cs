@@ -29,7 +29,7 @@ public sealed class QuorumNodeTests
 
     private static void FormViews(QuorumSimulation simulation, params int[][] partitions)
     {
-        simulation.Split([.. partitions.Select(partition => partition.Select(id => simulation.Nodes[id - 1]).ToArray())]);
+        simulation.BeginPartition([.. partitions.Select(partition => partition.Select(id => simulation.Nodes[id - 1]).ToArray())]);
         simulation.Quiesce();
     }
 
@@ -39,7 +39,7 @@ public sealed class QuorumNodeTests
     {
         simulation.Nodes[node - 1].RequestChange(change);
         simulation.Quiesce();
-        return simulation.Nodes[node - 1].ChangeResults[(ulong)simulation.Nodes[node - 1].RequestedChanges];
+        return simulation.Nodes[node - 1].ChangeResults[(ulong)simulation.Nodes[node - 1].RequestedChangeCount];
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1, 3, 4, 5]);
         Assert.False(State(simulation, 1).IsQuorate);
 
-        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpected(4)));
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(4)));
 
         Assert.Equal((true, 4UL), (State(simulation, 1).IsQuorate, State(simulation, 1).Votes));
     }
@@ -75,13 +75,13 @@ public sealed class QuorumNodeTests
     {
         var simulation = CreateCluster(5);
         FormViews(simulation, [1, 2, 3, 4, 5]);
-        simulation.Split([[.. simulation.Nodes.Take(3)], [.. simulation.Nodes.Skip(3)]]);
+        simulation.BeginPartition([[.. simulation.Nodes.Take(3)], [.. simulation.Nodes.Skip(3)]]);
 
-        foreach (var node in simulation.Nodes) node.Install();
+        foreach (var node in simulation.Nodes) node.InstallNextRing();
 
         Assert.All(simulation.Nodes, node => Assert.False(node.Core!.State.IsSynchronizing));
         Assert.All(simulation.Nodes, node => Assert.Equal(node.Id.Value <= 3, node.Core!.State.IsQuorate));
-        Assert.All(simulation.Nodes, node => Assert.Empty(node.Log!.Messages));
+        Assert.All(simulation.Nodes, node => Assert.Empty(node.CurrentRing!.Messages));
     }
 
     [Fact]
@@ -91,8 +91,8 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1, 2, 3], [4], [5]);
 
         // Node 1 leaves its majority and joins node 4, which makes two of five votes. Node 5 joins nodes 2 and 3.
-        simulation.Split([[simulation.Nodes[0], simulation.Nodes[3]], [simulation.Nodes[1], simulation.Nodes[2], simulation.Nodes[4]]]);
-        foreach (var node in simulation.Nodes) node.Install();
+        simulation.BeginPartition([[simulation.Nodes[0], simulation.Nodes[3]], [simulation.Nodes[1], simulation.Nodes[2], simulation.Nodes[4]]]);
+        foreach (var node in simulation.Nodes) node.InstallNextRing();
 
         Assert.False(State(simulation, 1).IsQuorate);
         Assert.True(State(simulation, 1).IsSynchronizing);
@@ -173,7 +173,7 @@ public sealed class QuorumNodeTests
     public void In_two_node_mode_the_survivor_keeps_quorum_and_an_isolated_restarted_node_waits()
     {
         var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true });
-        simulation.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
+        simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/operating/quorum.md
         FormViews(simulation, [1, 2]);
         simulation.Stop(simulation.Nodes[0], losesDisk: false);
         FormViews(simulation, [2]);
@@ -188,8 +188,8 @@ public sealed class QuorumNodeTests
     [Fact]
     public void Node_that_starts_alone_gains_quorum_after_the_start_wait_unless_it_has_no_saved_state()
     {
-        var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, StartWait = TimeSpan.FromHours(1) });
-        simulation.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
+        var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromHours(1) });
+        simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/operating/quorum.md
         FormViews(simulation, [1, 2]);
         foreach (var node in simulation.Nodes) simulation.Stop(node, losesDisk: node.Id.Value == 2);
         foreach (var node in simulation.Nodes) simulation.Start(node);
@@ -336,12 +336,12 @@ public sealed class QuorumNodeTests
         var simulation = CreateCluster(5);
         FormViews(simulation, [1, 2, 3], [4, 5]);
 
-        Assert.Contains("lower than the 3", RequestChange(simulation, 1, new QuorumChange.SetExpected(2)), StringComparison.Ordinal);
-        Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetExpected(7)), StringComparison.Ordinal);
+        Assert.Contains("lower than the 3", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(2)), StringComparison.Ordinal);
+        Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(7)), StringComparison.Ordinal);
         Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
         Assert.Contains("not configured", RequestChange(simulation, 1, new QuorumChange.SetVotes(new NodeId(9), 1)), StringComparison.Ordinal);
         Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetExpected(ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(ulong.MaxValue)), StringComparison.Ordinal);
         Assert.Contains("cannot be changed without quorum", RequestChange(simulation, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
     }
 
@@ -354,7 +354,7 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1, 2]);
         Assert.False(State(simulation, 1).IsQuorate);
 
-        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpected(2)));
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(2)));
         Assert.Equal((true, 2UL), (State(simulation, 2).IsQuorate, State(simulation, 2).Expected));
 
         foreach (var lost in simulation.Nodes.Skip(2)) simulation.Start(lost);
@@ -369,7 +369,7 @@ public sealed class QuorumNodeTests
     {
         var simulation = CreateCluster(5);
         FormViews(simulation, [1, 2, 3, 4, 5]);
-        simulation.Nodes[0].RequestChange(new QuorumChange.SetExpected(5));
+        simulation.Nodes[0].RequestChange(new QuorumChange.SetExpectedVotes(5));
         FormViews(simulation, [1, 2], [3, 4, 5]);
 
         Assert.Contains("quorum was lost after this change was requested", simulation.Nodes[0].ChangeResults[1], StringComparison.Ordinal);
@@ -382,9 +382,9 @@ public sealed class QuorumNodeTests
         var simulation = CreateCluster(3, o => o with { TrackExpectedVotes = true });
         FormViews(simulation, [1, 2, 3]);
 
-        Assert.Equal(3UL, simulation.Nodes[0].Durable!.HighestExpected);
+        Assert.Equal(3UL, simulation.Nodes[0].PersistedRecord!.HighestExpected);
         var smaller = new QuorumOptions { Self = One, Voters = [new(One, 1)], TrackExpectedVotes = true };
-        var decision = QuorumRule.Decide(new QuorumInput(smaller, simulation.Nodes[0].Durable!, [new PresentNode(One, false, false, false)], false));
+        var decision = QuorumRule.Decide(new QuorumInput(smaller, simulation.Nodes[0].PersistedRecord!, [new PresentNode(One, false, false, false)], false));
         Assert.Equal((false, 3UL), (decision.IsQuorate, decision.Expected));
     }
 
@@ -393,7 +393,7 @@ public sealed class QuorumNodeTests
     {
         var simulation = CreateCluster(3, o => o with { TrackExpectedVotes = true });
         FormViews(simulation, [1, 2, 3]);
-        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpected(4)));
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(4)));
         Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 6)));
         Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 1)));
         Assert.Equal(4UL, State(simulation, 1).Expected);
@@ -409,15 +409,15 @@ public sealed class QuorumNodeTests
     public void Tracked_expected_votes_do_not_block_quorum_if_the_first_view_splits_before_bootstrap_ends()
     {
         var simulation = CreateFreshCluster(3, o => o with { TrackExpectedVotes = true, Voters = o.Self == Three ? [new(One, 1)] : o.Voters });
-        simulation.Split([[.. simulation.Nodes]]);
-        foreach (var node in simulation.Nodes) node.Install();
+        simulation.BeginPartition([[.. simulation.Nodes]]);
+        foreach (var node in simulation.Nodes) node.InstallNextRing();
         while (simulation.Nodes.Any(static node => node.OrderNext() || node.Deliver())) { }   // no disk write has completed yet
         Assert.True(State(simulation, 1).IsQuorate);
 
         FormViews(simulation, [1, 2], [3]);
 
         Assert.True(State(simulation, 1).IsQuorate, State(simulation, 1).Reason);
-        Assert.Equal(3UL, simulation.Nodes[0].Durable!.HighestExpected);   // recorded, because the node was in a primary view
+        Assert.Equal(3UL, simulation.Nodes[0].PersistedRecord!.HighestExpected);   // recorded, because the node was in a primary view
     }
 
     [Fact]
@@ -426,13 +426,13 @@ public sealed class QuorumNodeTests
         var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1], [2]);
         var node = simulation.Nodes[0];
-        node.Core!.OnWitness(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), node);
+        node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), node);
         simulation.Quiesce();
         Assert.True(State(simulation, 1).IsQuorate);
 
         node.RequestChange(new QuorumChange.SetVotes(One, 3));
         while (node.OrderNext() | node.Deliver()) { }   // the change is pending and not persisted yet
-        node.Core.OnWitness(simulation.Now, null, node);
+        node.Core.OnWitnessResponse(simulation.Now, null, node);
         while (node.OrderNext() | node.Deliver()) { }
         Assert.False(State(simulation, 1).IsQuorate);
         simulation.Quiesce();
@@ -447,7 +447,7 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1, 2]);
         void Grant()
         {
-            simulation.Nodes[0].Core!.OnWitness(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), simulation.Nodes[0]);
+            simulation.Nodes[0].Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), simulation.Nodes[0]);
             simulation.Quiesce();
         }
 
@@ -457,13 +457,13 @@ public sealed class QuorumNodeTests
         foreach (var node in simulation.Nodes)
         {
             var activeOptions = node.Core!.Configuration.Active.Options;
-            node.Core.OnFileRead(simulation.Now, new VoterSet(activeOptions with { WitnessName = "b:1" }, ""), "", node);
+            node.Core.OnConfigFileReloaded(simulation.Now, new VoterSet(activeOptions with { WitnessName = "b:1" }, ""), "", node);
         }
 
         simulation.Quiesce();
         Assert.Equal(("b:1", 2UL), (simulation.Nodes[0].Core!.Configuration.Active.Options.WitnessName, State(simulation, 1).Votes));
 
-        simulation.Nodes[0].Core!.OnWitness(simulation.Now, null, simulation.Nodes[0]);   // the session with the old witness ends
+        simulation.Nodes[0].Core!.OnWitnessResponse(simulation.Now, null, simulation.Nodes[0]);   // the session with the old witness ends
         Grant();
         Assert.Equal(3UL, State(simulation, 1).Votes);
     }
@@ -475,15 +475,15 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1], [2]);
         foreach (var (node, grant) in new[] { (simulation.Nodes[0], 2UL), (simulation.Nodes[1], 3UL) })
         {
-            node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
+            node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
             while (node.OrderNext() | node.Deliver() | node.CompleteWrite()) { }
             node.RequestChange(new QuorumChange.SetVotes(node.Id, 3));
             while (node.OrderNext() | node.Deliver() | node.CompleteWrite()) { }   // the witness never learns of the change
-            node.Core.OnWitness(simulation.Now, null, node);
+            node.Core.OnWitnessResponse(simulation.Now, null, node);
             while (node.OrderNext() | node.Deliver() | node.CompleteWrite()) { }
         }
 
-        Assert.NotEqual(simulation.Nodes[0].Durable!.Pending[^1].Number, simulation.Nodes[1].Durable!.Pending[^1].Number);
+        Assert.NotEqual(simulation.Nodes[0].PersistedRecord!.Pending[^1].Number, simulation.Nodes[1].PersistedRecord!.Pending[^1].Number);
     }
 
     [Fact]
@@ -492,20 +492,20 @@ public sealed class QuorumNodeTests
         var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1], [2]);
         var node = simulation.Nodes[0];
-        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, 2, "chosen"), node);
+        node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, 2, "chosen"), node);
         simulation.Quiesce();
         node.RequestChange(new QuorumChange.SetVotes(node.Id, 3));
         simulation.Quiesce();
-        var number = Assert.Single(node.Durable!.Pending).Number;
+        var number = Assert.Single(node.PersistedRecord!.Pending).Number;
 
         node.Core.OnWitnessVotingNumber(number - 1, node);
         simulation.Quiesce();
-        Assert.Single(node.Durable!.Pending);
+        Assert.Single(node.PersistedRecord!.Pending);
 
         node.Core.OnWitnessVotingNumber(number, node);
         simulation.Quiesce();
-        Assert.Empty(node.Durable!.Pending);
-        Assert.Equal(number, node.Durable.Voting.Number);
+        Assert.Empty(node.PersistedRecord!.Pending);
+        Assert.Equal(number, node.PersistedRecord.Voting.Number);
     }
 
     [Fact]
@@ -513,15 +513,15 @@ public sealed class QuorumNodeTests
     {
         var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1], [2]);
-        var (node, ring) = (simulation.Nodes[0], simulation.Nodes[0].Log!.Id);
+        var (node, ring) = (simulation.Nodes[0], simulation.Nodes[0].CurrentRing!.Id);
 
-        node.Core!.OnWitness(simulation.Now, new WitnessResponse(RingId.None, true, 1, "of another ring"), node);
+        node.Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(RingId.None, true, 1, "of another ring"), node);
         simulation.Quiesce();
         Assert.False(State(simulation, 1).IsQuorate);
-        node.Core.OnWitness(simulation.Now, new WitnessResponse(ring, true, 2, "chosen"), node);
+        node.Core.OnWitnessResponse(simulation.Now, new WitnessResponse(ring, true, 2, "chosen"), node);
         simulation.Quiesce();
         Assert.Equal((true, true, 2UL), (State(simulation, 1).IsQuorate, State(simulation, 1).WitnessGranted, State(simulation, 1).Votes));
-        node.Core.OnWitness(simulation.Now, null, node);
+        node.Core.OnWitnessResponse(simulation.Now, null, node);
         simulation.Quiesce();
         Assert.False(State(simulation, 1).IsQuorate);
         Assert.Contains("witness's votes (1) are not granted", State(simulation, 1).Reason, StringComparison.Ordinal);
@@ -534,7 +534,7 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1]);
         var (node, random) = (simulation.Nodes[0], new Random(7));
         var before = State(simulation, 1);
-        var ring = node.Log!.Id;
+        var ring = node.CurrentRing!.Id;
 
         for (var i = 0; i < 20_000; i++)
         {

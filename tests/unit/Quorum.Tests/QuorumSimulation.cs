@@ -21,8 +21,8 @@ internal sealed class QuorumSimulation
     private ulong _lastIncarnation;
     private SimulatedQuorumNode[] _lastPrimary = [];
     private NodeId[] _lastPrimaryNodes = [];
-    private RingId? _chosenByWitness;
-    private ulong _grants;
+    private RingId? _ringGrantedByWitness;
+    private ulong _witnessGrantCount;
     private ulong _witnessVotingNumber;
     private readonly Dictionary<(RingId Ring, uint Rules), HashSet<NodeId>> _nodesByProtocolVersion = [];
     private uint _activeProtocolVersion;   // the highest protocol version that all members of a primary view have used
@@ -40,7 +40,7 @@ internal sealed class QuorumSimulation
     public Instant Now { get; private set; }
 
     /// <summary>One line for each ordered message and each persisted record, with its bytes in hex.</summary>
-    public List<string> ByteLog { get; } = [];
+    public List<string> MessageAndRecordHexLog { get; } = [];
 
     public Random Random => _random;
 
@@ -48,35 +48,35 @@ internal sealed class QuorumSimulation
     public bool HasWitness { get; set; }
 
     /// <summary>Whether to check that at most one partition is quorate. Set to false after one of the documented exceptions has occurred.</summary>
-    public bool ChecksUniqueness { get; set; } = true;
+    public bool ChecksForSplitBrain { get; set; } = true;
 
-    public int Primaries { get; private set; }
+    public int PrimaryViewCount { get; private set; }
 
-    public int Changes { get; set; }
+    public int QuorumChangeCount { get; set; }
 
     public IEnumerable<string> Trace => _trace;
 
-    public IEnumerable<SimulatedQuorumNode> Running => Nodes.Where(node => node.Core is not null);
+    public IEnumerable<SimulatedQuorumNode> RunningNodes => Nodes.Where(node => node.Core is not null);
 
     public void AddTrace(string line) => _trace.Add($"{Now} {line}");
 
     public void Start(SimulatedQuorumNode node)
     {
         node.Start(_options(node.Id), ++_lastIncarnation);
-        AddTrace($"start {node.Id} record {(node.Durable is null ? "none" : $"epoch {node.Durable.Epoch} voting number {node.Durable.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
+        AddTrace($"start {node.Id} record {(node.PersistedRecord is null ? "none" : $"epoch {node.PersistedRecord.Epoch} voting number {node.PersistedRecord.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
     }
 
     public void Stop(SimulatedQuorumNode node, bool losesDisk)
     {
         node.Stop(losesDisk);
-        if (Nodes.All(static other => other.Durable is not { HighestProtocolVersion: > 0 })) _activeProtocolVersion = 0;   // no remaining disk records a protocol version
+        if (Nodes.All(static other => other.PersistedRecord is not { HighestProtocolVersion: > 0 })) _activeProtocolVersion = 0;   // no remaining disk records a protocol version
         AddTrace($"stop {node.Id}{(losesDisk ? " and loses its disk" : "")}");
     }
 
     /// <summary>Bootstraps the cluster with a primary view of all nodes, then restarts every node with its saved state.</summary>
     public void BootstrapAndRestart()
     {
-        Split([[.. Nodes]]);
+        BeginPartition([[.. Nodes]]);
         Quiesce();
         foreach (var node in Nodes) Stop(node, losesDisk: false);
         foreach (var node in Nodes) Start(node);
@@ -91,7 +91,7 @@ internal sealed class QuorumSimulation
         if (node.PendingTransition is not null)
         {
             // Between two rings, a node can only install the next view.
-            if (_random.Next(3) == 0) node.Install();
+            if (_random.Next(3) == 0) node.InstallNextRing();
         }
         else
         {
@@ -105,7 +105,7 @@ internal sealed class QuorumSimulation
         }
 
         if (HasWitness && _random.Next(20) == 0) SimulateWitness();
-        CheckUniqueness();
+        CheckNoSplitBrain();
     }
 
     /// <summary>Runs the simulation until all pending views, messages and disk writes have completed. Advances time by 60 s.</summary>
@@ -113,22 +113,22 @@ internal sealed class QuorumSimulation
     {
         for (var quiet = 0; quiet < 3; quiet++)
         {
-            foreach (var node in Running)
+            foreach (var node in RunningNodes)
             {
-                if (node.PendingTransition is not null) node.Install();
+                if (node.PendingTransition is not null) node.InstallNextRing();
             }
 
             var isBusy = true;
             while (isBusy)
             {
                 isBusy = false;
-                foreach (var node in Running)
+                foreach (var node in RunningNodes)
                 {
                     node.Core!.OnTick(Now, node);
                     isBusy |= node.OrderNext() | node.CompleteWrite() | node.Deliver();
                 }
 
-                CheckUniqueness();
+                CheckNoSplitBrain();
             }
 
             Now += TimeSpan.FromSeconds(20);
@@ -136,11 +136,11 @@ internal sealed class QuorumSimulation
     }
 
     /// <summary>Starts to partition the running nodes into the given groups. Members of one old ring that stay together deliver the same messages before they install the new view.</summary>
-    public void Split(IReadOnlyList<SimulatedQuorumNode[]> groups)
+    public void BeginPartition(IReadOnlyList<SimulatedQuorumNode[]> groups)
     {
-        foreach (var node in Running)
+        foreach (var node in RunningNodes)
         {
-            while (node.PendingTransition is not null) node.Install();
+            while (node.PendingTransition is not null) node.InstallNextRing();
         }
 
         foreach (var group in groups)
@@ -148,11 +148,11 @@ internal sealed class QuorumSimulation
             if (group.Length == 0) continue;
             var ring = new RingId(group[0].Id, ++_ringSequence, group[0].Incarnation);
             var log = new RingLog(ring, group);
-            foreach (var companions in group.GroupBy(node => node.Log))
+            foreach (var companions in group.GroupBy(node => node.CurrentRing))
             {
                 if (companions.Key is { } old && old.Members.Select(m => m.Id).SequenceEqual(group.Select(m => m.Id)) && old.Incarnations.SequenceEqual(group.Select(m => m.Incarnation))) continue;
-                var received = companions.Max(node => node.Received);
-                var regular = companions.Max(node => node.Delivered);
+                var received = companions.Max(node => node.ReceivedMessageCount);
+                var regular = companions.Max(node => node.DeliveredMessageCount);
                 regular += received > regular ? _random.Next(received - regular + 1) : 0;
                 var departed = companions.Key?.Members.Where(member => member.AnnouncedLeave).Select(member => member.Id).ToHashSet() ?? [];
                 foreach (var node in companions) node.PendingTransition = new RingTransition(log, [.. companions], received, regular, departed);
@@ -165,7 +165,7 @@ internal sealed class QuorumSimulation
     /// <summary>Partitions the nodes, given by id, into these views and runs until all pending work has completed.</summary>
     public void FormViews(params int[][] partitions)
     {
-        Split([.. partitions.Select(partition => partition.Select(id => Nodes[id - 1]).ToArray())]);
+        BeginPartition([.. partitions.Select(partition => partition.Select(id => Nodes[id - 1]).ToArray())]);
         Quiesce();
     }
 
@@ -175,15 +175,15 @@ internal sealed class QuorumSimulation
         var node = Nodes[id - 1];
         node.RequestChange(change);
         Quiesce();
-        return node.ChangeResults[(ulong)node.RequestedChanges];
+        return node.ChangeResults[(ulong)node.RequestedChangeCount];
     }
 
     /// <summary>Reloads the configuration file on all running nodes, then simulates that the witness has persisted their voting configuration numbers.</summary>
     public void ReloadFiles()
     {
-        foreach (var node in Running) node.ReloadFile(_options(node.Id));
+        foreach (var node in RunningNodes) node.ReloadFile(_options(node.Id));
         Quiesce();
-        foreach (var node in Running) node.Core!.OnWitnessVotingNumber(PersistedVotingNumberOf(node), node);
+        foreach (var node in RunningNodes) node.Core!.OnWitnessVotingNumber(PersistedVotingNumberOf(node), node);
         Quiesce();
     }
 
@@ -194,7 +194,7 @@ internal sealed class QuorumSimulation
     public void GrantWitnessVotes(int id, ulong number, ulong? lastGrantElsewhere = null)
     {
         var node = Nodes[id - 1];
-        node.Core!.OnWitness(Now, new WitnessResponse(node.Log!.Id, true, number, "chosen") { LastGrantElsewhere = lastGrantElsewhere }, node);
+        node.Core!.OnWitnessResponse(Now, new WitnessResponse(node.CurrentRing!.Id, true, number, "chosen") { LastGrantWithoutNode = lastGrantElsewhere }, node);
         Quiesce();
     }
 
@@ -202,11 +202,11 @@ internal sealed class QuorumSimulation
     public void CheckAgreement(SimulatedQuorumNode node)
     {
         var state = node.Core!.State;
-        if (node.Log is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
-        var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.Outdated)}";
-        if (_statesByPosition.TryAdd((log.Id, node.Delivered), description)) return;
-        var other = _statesByPosition[(log.Id, node.Delivered)];
-        if (other != description) ReportViolation($"I32: in ring {log.Id} at position {node.Delivered}, node {node.Id} reports '{description}' but another node reported '{other}'");
+        if (node.CurrentRing is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
+        var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.OutdatedMembers)}";
+        if (_statesByPosition.TryAdd((log.Id, node.DeliveredMessageCount), description)) return;
+        var other = _statesByPosition[(log.Id, node.DeliveredMessageCount)];
+        if (other != description) ReportViolation($"I32: in ring {log.Id} at position {node.DeliveredMessageCount}, node {node.Id} reports '{description}' but another node reported '{other}'");
     }
 
     /// <summary>Checks I30: each primary view shares a member with the previous one. Also checks that the protocol version never drops below one that all members of a primary view have used.</summary>
@@ -215,55 +215,55 @@ internal sealed class QuorumSimulation
         AddTrace($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view {state.View?.Id} epoch {state.Epoch} {state.Reason}");
         if (state is { IsQuorate: true, IsSynchronizing: false, IsProtocolUpgradePending: false })
         {
-            if (node.Log is { } log && log.Members.All(static member => member.HadNoRecord)) _activeProtocolVersion = Math.Min(_activeProtocolVersion, state.ProtocolVersion);   // all members started without saved state, so this is a new cluster
-            if (ChecksUniqueness && state.ProtocolVersion < _activeProtocolVersion) ReportViolation($"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_activeProtocolVersion}");
-            if (state.Outdated.Contains(node.Id)) ReportViolation($"node {node.Id} decides quorum under a protocol version that it does not support");
+            if (node.CurrentRing is { } log && log.Members.All(static member => member.HadNoRecord)) _activeProtocolVersion = Math.Min(_activeProtocolVersion, state.ProtocolVersion);   // all members started without saved state, so this is a new cluster
+            if (ChecksForSplitBrain && state.ProtocolVersion < _activeProtocolVersion) ReportViolation($"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_activeProtocolVersion}");
+            if (state.OutdatedMembers.Contains(node.Id)) ReportViolation($"node {node.Id} decides quorum under a protocol version that it does not support");
             if (!_nodesByProtocolVersion.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var reportedNodes)) _nodesByProtocolVersion[(state.View.Id.Ring, state.ProtocolVersion)] = reportedNodes = [];
             reportedNodes.Add(node.Id);
             if (state.View.Members.All(member => reportedNodes.Contains(member.Node))) _activeProtocolVersion = Math.Max(_activeProtocolVersion, state.ProtocolVersion);
         }
 
         if (!state.IsQuorate || state.View is not { } view || !_primaries.TryAdd(view.Id.Ring, view.Id.Ring)) return;
-        Primaries++;
+        PrimaryViewCount++;
         NodeId[] members = [.. view.Members.Select(member => member.Node)];
 
         // With a witness, the two views may share only the witness.
-        if (ChecksUniqueness && !HasWitness && _lastPrimaryNodes.Length > 0 && !members.Intersect(_lastPrimaryNodes).Any())
+        if (ChecksForSplitBrain && !HasWitness && _lastPrimaryNodes.Length > 0 && !members.Intersect(_lastPrimaryNodes).Any())
             ReportViolation($"I30: the primary view {string.Join(',', members)} shares no member with the previous one, {string.Join(',', _lastPrimaryNodes)}");
         _lastPrimaryNodes = members;
     }
 
-    private void CheckUniqueness()
+    private void CheckNoSplitBrain()
     {
-        if (!ChecksUniqueness) return;
+        if (!ChecksForSplitBrain) return;
         _lastPrimary = [];
-        foreach (var node in Running)
+        foreach (var node in RunningNodes)
         {
             if (!node.Core!.State.IsQuorate) continue;
-            if (_lastPrimary.Length > 0 && !_lastPrimary.Intersect(node.Log!.Members).Any())
-                ReportViolation($"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.Log!.Members.Select(n => n.Id))}");
-            _lastPrimary = node.Log!.Members;
+            if (_lastPrimary.Length > 0 && !_lastPrimary.Intersect(node.CurrentRing!.Members).Any())
+                ReportViolation($"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.CurrentRing!.Members.Select(n => n.Id))}");
+            _lastPrimary = node.CurrentRing!.Members;
         }
     }
 
     /// <summary>Simulates the witness. It grants its votes to one ring, and to another only when no node counts them or could count them after late messages arrive, because real leases outlast such delays. It tracks the highest voting configuration number that a node has persisted and refuses rings that know only lower ones.</summary>
     private void SimulateWitness()
     {
-        foreach (var node in Running.Where(node => node.PendingTransition is null))
+        foreach (var node in RunningNodes.Where(node => node.PendingTransition is null))
         {
             if (_random.Next(3) != 0) continue;
             _witnessVotingNumber = Math.Max(_witnessVotingNumber, PersistedVotingNumberOf(node));
             node.Core!.OnWitnessVotingNumber(_witnessVotingNumber, node);
-            var isFree = Running.All(other => other.Log == node.Log || !(other.Core!.State.WitnessGranted || other.HoldsGrant || other.HasPendingWitnessMessage));
-            var isCurrent = Running.Any(other => other.Log == node.Log && PersistedVotingNumberOf(other) >= _witnessVotingNumber);
+            var isFree = RunningNodes.All(other => other.CurrentRing == node.CurrentRing || !(other.Core!.State.WitnessGranted || other.HoldsWitnessGrant || other.HasPendingWitnessMessage));
+            var isCurrent = RunningNodes.Any(other => other.CurrentRing == node.CurrentRing && PersistedVotingNumberOf(other) >= _witnessVotingNumber);
             var grants = isFree && isCurrent && _random.Next(4) != 0;
-            if (grants && _chosenByWitness != node.Log?.Id) (_chosenByWitness, _grants) = (node.Log?.Id, _grants + 1);
-            node.HoldsGrant = grants;
-            node.Core.OnWitness(Now, grants ? new WitnessResponse(node.Log?.Id ?? RingId.None, true, _grants, "chosen") : null, node);
+            if (grants && _ringGrantedByWitness != node.CurrentRing?.Id) (_ringGrantedByWitness, _witnessGrantCount) = (node.CurrentRing?.Id, _witnessGrantCount + 1);
+            node.HoldsWitnessGrant = grants;
+            node.Core.OnWitnessResponse(Now, grants ? new WitnessResponse(node.CurrentRing?.Id ?? RingId.None, true, _witnessGrantCount, "chosen") : null, node);
         }
     }
 
-    private static ulong PersistedVotingNumberOf(SimulatedQuorumNode node) => node.Durable is { } record ? record.Pending.Select(voting => voting.Number).Append(record.Voting.Number).Max() : 0;
+    private static ulong PersistedVotingNumberOf(SimulatedQuorumNode node) => node.PersistedRecord is { } record ? record.Pending.Select(voting => voting.Number).Append(record.Voting.Number).Max() : 0;
 
     private void ReportViolation(string message) => throw new GuaranteeViolatedException($"{message}\n{string.Join('\n', _trace.TakeLast(60))}");
 }

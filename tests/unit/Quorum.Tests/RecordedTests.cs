@@ -15,17 +15,17 @@ public sealed class RecordedTests
         foreach (var node in simulation.Nodes) node.SupportedProtocolVersion = 0;
         foreach (var node in simulation.Nodes) simulation.Start(node);
         simulation.BootstrapAndRestart();
-        simulation.Split([[.. simulation.Nodes]]);
+        simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();
         simulation.Nodes[0].RequestChange(new QuorumChange.SetVotes(new(2), 3));
-        simulation.Nodes[1].RequestChange(new QuorumChange.SetExpected(9));
+        simulation.Nodes[1].RequestChange(new QuorumChange.SetExpectedVotes(9));
         simulation.Quiesce();
-        simulation.Split([[.. simulation.Nodes.Take(3)], [simulation.Nodes[3]]]);
+        simulation.BeginPartition([[.. simulation.Nodes.Take(3)], [simulation.Nodes[3]]]);
         simulation.Quiesce();
         foreach (var node in simulation.Nodes) node.ReloadFile(Options(node.Id) with { Mode = QuorumMode.LastManStanding });
-        simulation.Split([[.. simulation.Nodes]]);
+        simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();
 
-        Recorded.AreEqual(simulation.ByteLog);
+        GoldenFile.AssertMatches(simulation.MessageAndRecordHexLog);
     }
 }

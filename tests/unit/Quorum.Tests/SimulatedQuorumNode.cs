@@ -22,7 +22,7 @@ internal sealed record RingTransition(RingLog Log, SimulatedQuorumNode[] Compani
 internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : IQuorumEffects
 {
     private readonly Queue<byte[]> _queue = new();
-    private readonly Queue<QuorumRecord> _writes = new();
+    private readonly Queue<QuorumRecord> _pendingWrites = new();
     private View? _view;
 
     public NodeId Id { get; } = id;
@@ -34,16 +34,16 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
 
     public QuorumNode? Core { get; private set; }
 
-    public QuorumRecord? Durable { get; private set; }
+    public QuorumRecord? PersistedRecord { get; private set; }
 
     /// <summary>Whether the node started without a saved quorum record.</summary>
     public bool HadNoRecord { get; private set; }
 
-    public RingLog? Log { get; private set; }
+    public RingLog? CurrentRing { get; private set; }
 
-    public int Received { get; private set; }
+    public int ReceivedMessageCount { get; private set; }
 
-    public int Delivered { get; private set; }
+    public int DeliveredMessageCount { get; private set; }
 
     public RingTransition? PendingTransition { get; set; }
 
@@ -51,15 +51,15 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
 
     public bool AnnouncedLeave { get; set; }
 
-    public bool HoldsGrant { get; set; }
+    public bool HoldsWitnessGrant { get; set; }
 
     /// <summary>Whether a message about the witness is still queued or undelivered on this node.</summary>
     public bool HasPendingWitnessMessage =>
-        _queue.Any(IsAboutWitness) || (Log is { } log && log.Messages.Skip(Delivered).Any(message => IsAboutWitness(message.Payload)));
+        _queue.Any(IsAboutWitness) || (CurrentRing is { } log && log.Messages.Skip(DeliveredMessageCount).Any(message => IsAboutWitness(message.Payload)));
 
     public Dictionary<ulong, string?> ChangeResults { get; } = [];
 
-    public int RequestedChanges { get; private set; }
+    public int RequestedChangeCount { get; private set; }
 
     /// <summary>The number of times that the quorum core requested a new ring.</summary>
     public int RingReformCount { get; private set; }
@@ -68,26 +68,26 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
 
     public void Start(QuorumOptions options, ulong incarnation)
     {
-        HadNoRecord = Durable is null;
-        (Incarnation, Core) = (incarnation, new QuorumNode(options with { SupportedProtocolVersion = SupportedProtocolVersion }, incarnation, Durable));
-        (Log, Received, Delivered, PendingTransition, _view, AnnouncedLeave, HoldsGrant) = (null, 0, 0, null, null, false, false);
+        HadNoRecord = PersistedRecord is null;
+        (Incarnation, Core) = (incarnation, new QuorumNode(options with { SupportedProtocolVersion = SupportedProtocolVersion }, incarnation, PersistedRecord));
+        (CurrentRing, ReceivedMessageCount, DeliveredMessageCount, PendingTransition, _view, AnnouncedLeave, HoldsWitnessGrant) = (null, 0, 0, null, null, false, false);
         _queue.Clear();
         ChangeResults.Clear();
-        RequestedChanges = 0;
+        RequestedChangeCount = 0;
     }
 
     public void Stop(bool losesDisk)
     {
-        (Core, PendingTransition, HoldsGrant) = (null, null, false);
-        _writes.Clear();
-        if (losesDisk) Durable = null;
+        (Core, PendingTransition, HoldsWitnessGrant) = (null, null, false);
+        _pendingWrites.Clear();
+        if (losesDisk) PersistedRecord = null;
     }
 
     public void RequestChange(QuorumChange change)
     {
         if (Core is null) return;
         world.AddTrace($"{Id}: requests {change}");
-        Core.RequestChange(world.Now, change, (ulong)++RequestedChanges, this);
+        Core.RequestChange(world.Now, change, (ulong)++RequestedChangeCount, this);
     }
 
     /// <summary>Simulates a reload of the node's configuration file.</summary>
@@ -95,47 +95,47 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     {
         if (Core is null) return;
         world.AddTrace($"{Id}: reads a file with {string.Join(' ', options.Voters)}");
-        Core.OnFileRead(world.Now, new VoterSet(options, ""), "", this);
+        Core.OnConfigFileReloaded(world.Now, new VoterSet(options, ""), "", this);
     }
 
     /// <summary>Simulates a token visit: appends one queued message to the ring's total order.</summary>
     public bool OrderNext()
     {
-        if (Core is null || Log is null || PendingTransition is not null || !_queue.TryDequeue(out var payload)) return false;
-        Received = Log.Messages.Count + 1;
-        Log.Messages.Add((Id, Incarnation, payload));
-        world.ByteLog.Add($"{Id} says {Convert.ToHexString(payload)}");
+        if (Core is null || CurrentRing is null || PendingTransition is not null || !_queue.TryDequeue(out var payload)) return false;
+        ReceivedMessageCount = CurrentRing.Messages.Count + 1;
+        CurrentRing.Messages.Add((Id, Incarnation, payload));
+        world.MessageAndRecordHexLog.Add($"{Id} says {Convert.ToHexString(payload)}");
         return true;
     }
 
     /// <summary>Delivers the next message of the total order, receiving it first if necessary.</summary>
     public bool Deliver()
     {
-        if (Core is null || Log is null || PendingTransition is not null || Delivered >= Log.Messages.Count) return false;
-        Received = Math.Max(Received, Delivered + 1);
+        if (Core is null || CurrentRing is null || PendingTransition is not null || DeliveredMessageCount >= CurrentRing.Messages.Count) return false;
+        ReceivedMessageCount = Math.Max(ReceivedMessageCount, DeliveredMessageCount + 1);
         DeliverNext();
         return true;
     }
 
     public bool CompleteWrite()
     {
-        if (Core is null || !_writes.TryDequeue(out var record)) return false;
-        Durable = record;
-        world.ByteLog.Add($"{Id} keeps {Convert.ToHexString(record.Encode())}");
+        if (Core is null || !_pendingWrites.TryDequeue(out var record)) return false;
+        PersistedRecord = record;
+        world.MessageAndRecordHexLog.Add($"{Id} keeps {Convert.ToHexString(record.Encode())}");
         Core.OnPersisted(world.Now, record, this);
         return true;
     }
 
     /// <summary>Moves the node to its next ring. Delivers the rest of the old regular view, the transitional view, that view's messages and then the new regular view.</summary>
-    public void Install()
+    public void InstallNextRing()
     {
         var transition = PendingTransition!; // only called while a transition is pending
         PendingTransition = null;
-        HoldsGrant = false;
+        HoldsWitnessGrant = false;
         View? transitional = null;
-        if (Log is { } old && _view is { } view)
+        if (CurrentRing is { } old && _view is { } view)
         {
-            while (Delivered < transition.Regular) DeliverNext();
+            while (DeliveredMessageCount < transition.Regular) DeliverNext();
             ViewMember[] companions = [.. transition.Companions.Select(node => new ViewMember(node.Id, node.Incarnation))];
             ViewMember[] left = [.. view.Members.Except(companions)];
             transitional = new View(new ViewId(transition.Log.Id, old.Id), companions, view.Id, [], left)
@@ -145,13 +145,13 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
             };
             IsInTransition = true;
             Core!.OnView(world.Now, transitional, this);
-            while (Delivered < transition.Received) DeliverNext();
+            while (DeliveredMessageCount < transition.Received) DeliverNext();
             IsInTransition = false;
         }
 
-        (Log, Received, Delivered) = (transition.Log, 0, 0);
-        ViewMember[] members = [.. Log.Members.Zip(Log.Incarnations, (node, incarnation) => new ViewMember(node.Id, incarnation))];
-        _view = new View(ViewId.Regular(Log.Id), members, transitional?.Id, transitional is null ? members : [.. members.Except(transitional.Members)], []);
+        (CurrentRing, ReceivedMessageCount, DeliveredMessageCount) = (transition.Log, 0, 0);
+        ViewMember[] members = [.. CurrentRing.Members.Zip(CurrentRing.Incarnations, (node, incarnation) => new ViewMember(node.Id, incarnation))];
+        _view = new View(ViewId.Regular(CurrentRing.Id), members, transitional?.Id, transitional is null ? members : [.. members.Except(transitional.Members)], []);
         Core!.OnView(world.Now, _view, this);
         world.CheckAgreement(this);
     }
@@ -160,34 +160,34 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
 
     private void DeliverNext()
     {
-        var (sender, incarnation, payload) = Log!.Messages[Delivered]; // messages are delivered only while the node has a ring
-        Delivered++;
-        Core!.OnMessage(world.Now, new Delivery(Log.Id, new Seq((ulong)Delivered), 0, sender, incarnation, 0, DeliveryLevel.Agreed, 1), payload, this);
+        var (sender, incarnation, payload) = CurrentRing!.Messages[DeliveredMessageCount]; // messages are delivered only while the node has a ring
+        DeliveredMessageCount++;
+        Core!.OnMessage(world.Now, new Delivery(CurrentRing.Id, new Seq((ulong)DeliveredMessageCount), 0, sender, incarnation, 0, DeliveryLevel.Agreed, 1), payload, this);
         world.CheckAgreement(this);
     }
 
     public void Submit(ReadOnlySpan<byte> payload) => _queue.Enqueue(payload.ToArray());
 
     /// <summary>The most recently reported lease times, which the replicated tables on this node would wait for.</summary>
-    public LeaseTimes LongestLeases { get; private set; }
+    public LeaseDurations LongestLeases { get; private set; }
 
     /// <summary>The number of quorum state changes that the core has reported.</summary>
-    public int StateChanges { get; private set; }
+    public int StateChangeCount { get; private set; }
 
     public void Changed(QuorumState state)
     {
-        (LongestLeases, StateChanges) = (state.LongestLeases, StateChanges + 1);
+        (LongestLeases, StateChangeCount) = (state.LongestLeases, StateChangeCount + 1);
         world.OnChanged(this, state);
     }
 
     public void DetailsChanged(QuorumState state) => LongestLeases = state.LongestLeases;
 
-    public void Persist(QuorumRecord record) => _writes.Enqueue(record);
+    public void Persist(QuorumRecord record) => _pendingWrites.Enqueue(record);
 
     public void ChangeDone(ulong tag, NodeText? error)
     {
         world.AddTrace($"{Id}: change {tag} {error ?? "done"}");
         if (!ChangeResults.TryAdd(tag, error?.ToString())) throw new GuaranteeViolatedException($"change {tag} of node {Id} completed twice");
-        if (error is null) world.Changes++;
+        if (error is null) world.QuorumChangeCount++;
     }
 }

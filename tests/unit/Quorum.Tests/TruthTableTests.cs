@@ -196,7 +196,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             from witness in Enum.GetValues<WitnessAlgorithm>()
             from flags in flagSets
             let options = Configuration(votes, mode, tie, witness, flags)
-            where QuorumValidator.Check(options).Count == 0
+            where QuorumValidator.FindErrors(options).Count == 0
             select options;
     }
 

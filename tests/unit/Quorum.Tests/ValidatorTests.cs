@@ -54,23 +54,23 @@ public sealed class ValidatorTests
             _ => Options(4) with { TieBreaker = TieBreakerKind.List, TieBreakerNodes = [new NodeId(9)] },
         };
 
-        Assert.Contains(QuorumValidator.Check(options), error => error.Key == key && error.Message.EndsWith('.'));
+        Assert.Contains(QuorumValidator.FindErrors(options), error => error.Key == key && error.Message.EndsWith('.'));
     }
 
     [Fact]
     public void Default_settings_have_no_errors_or_warnings()
     {
-        Assert.Empty(QuorumValidator.Check(Options(3)));
-        Assert.Empty(QuorumValidator.Warnings(Options(3)));
+        Assert.Empty(QuorumValidator.FindErrors(Options(3)));
+        Assert.Empty(QuorumValidator.FindWarnings(Options(3)));
     }
 
     [Fact]
     public void Valid_but_dangerous_or_useless_settings_produce_a_warning()
     {
-        Assert.Contains(QuorumValidator.Warnings(Options(2) with { Mode = QuorumMode.TwoNode }), warning => warning.Key == "quorum.wait_for_all");
-        Assert.Contains(QuorumValidator.Warnings(Options(2)), warning => warning.Key == "quorum");
-        Assert.Contains(QuorumValidator.Warnings(Options(3) with { TieBreaker = TieBreakerKind.Lowest }), warning => warning.Key == "quorum.tie_breaker");
-        Assert.Contains(QuorumValidator.Warnings(Options(5) with { Mode = QuorumMode.LastManStanding }), warning => warning.Key == "quorum.mode");
-        Assert.Contains(QuorumValidator.Warnings(Options(3) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }), warning => warning.Key == "quorum.witness.algorithm");
+        Assert.Contains(QuorumValidator.FindWarnings(Options(2) with { Mode = QuorumMode.TwoNode }), warning => warning.Key == "quorum.wait_for_all");
+        Assert.Contains(QuorumValidator.FindWarnings(Options(2)), warning => warning.Key == "quorum");
+        Assert.Contains(QuorumValidator.FindWarnings(Options(3) with { TieBreaker = TieBreakerKind.Lowest }), warning => warning.Key == "quorum.tie_breaker");
+        Assert.Contains(QuorumValidator.FindWarnings(Options(5) with { Mode = QuorumMode.LastManStanding }), warning => warning.Key == "quorum.mode");
+        Assert.Contains(QuorumValidator.FindWarnings(Options(3) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }), warning => warning.Key == "quorum.witness.algorithm");
     }
 }

@@ -6,19 +6,19 @@ namespace Membership.Repo.Tests;
 internal static class CSharpText
 {
     /// <summary>Replaces comments and string and character literals with spaces. Line breaks are kept.</summary>
-    public static string CodeOnly(string source)
+    public static string BlankCommentsAndLiterals(string source)
     {
         var code = new StringBuilder(source.Length);
-        for (var at = 0; at < source.Length;)
+        for (var index = 0; index < source.Length;)
         {
-            var end = EndOfNonCode(source, at);
-            if (end == at)
+            var end = FindEndOfCommentOrLiteral(source, index);
+            if (end == index)
             {
-                code.Append(source[at++]);
+                code.Append(source[index++]);
                 continue;
             }
 
-            for (; at < end; at++) code.Append(source[at] == '\n' ? '\n' : ' ');
+            for (; index < end; index++) code.Append(source[index] == '\n' ? '\n' : ' ');
         }
 
         return code.ToString();
@@ -28,65 +28,65 @@ internal static class CSharpText
     public static string WithoutLiterals(string source)
     {
         var kept = new StringBuilder(source.Length);
-        for (var at = 0; at < source.Length;)
+        for (var index = 0; index < source.Length;)
         {
-            var end = EndOfNonCode(source, at);
-            var isLiteral = end > at && source[at] != '/';
-            var part = source.AsSpan(at, Math.Max(end - at, 1));
+            var end = FindEndOfCommentOrLiteral(source, index);
+            var isLiteral = end > index && source[index] != '/';
+            var part = source.AsSpan(index, Math.Max(end - index, 1));
             if (isLiteral) kept.Append('\n', part.Count('\n'));
             else kept.Append(part);
-            at += part.Length;
+            index += part.Length;
         }
 
         return kept.ToString();
     }
 
-    private static int EndOfNonCode(string source, int at)
+    private static int FindEndOfCommentOrLiteral(string source, int index)
     {
-        var rest = source.AsSpan(at);
-        if (rest.StartsWith("//")) return EndAfter(source, "\n", at, keepEnd: true);
-        if (rest.StartsWith("/*")) return EndAfter(source, "*/", at + 2, keepEnd: false);
-        if (rest.StartsWith("\"\"\"")) return EndOfRaw(source, at);
-        if (rest.StartsWith("@\"") || rest.StartsWith("$@\"") || rest.StartsWith("@$\"")) return EndOfVerbatim(source, source.IndexOf('"', at) + 1);
-        if (rest[0] == '"') return EndOfQuoted(source, at + 1, '"');
-        if (rest[0] == '\'') return EndOfQuoted(source, at + 1, '\'');
-        return at;
+        var rest = source.AsSpan(index);
+        if (rest.StartsWith("//")) return FindTerminator(source, "\n", index, excludeTerminator: true);
+        if (rest.StartsWith("/*")) return FindTerminator(source, "*/", index + 2, excludeTerminator: false);
+        if (rest.StartsWith("\"\"\"")) return FindEndOfRawString(source, index);
+        if (rest.StartsWith("@\"") || rest.StartsWith("$@\"") || rest.StartsWith("@$\"")) return FindEndOfVerbatimString(source, source.IndexOf('"', index) + 1);
+        if (rest[0] == '"') return FindEndOfQuotedLiteral(source, index + 1, '"');
+        if (rest[0] == '\'') return FindEndOfQuotedLiteral(source, index + 1, '\'');
+        return index;
     }
 
-    private static int EndAfter(string source, string end, int from, bool keepEnd)
+    private static int FindTerminator(string source, string end, int from, bool excludeTerminator)
     {
         var found = source.IndexOf(end, from, StringComparison.Ordinal);
         if (found < 0) return source.Length;
-        return keepEnd ? found : found + end.Length;
+        return excludeTerminator ? found : found + end.Length;
     }
 
-    private static int EndOfRaw(string source, int at)
+    private static int FindEndOfRawString(string source, int index)
     {
         var quotes = 0;
-        while (at + quotes < source.Length && source[at + quotes] == '"') quotes++;
-        return EndAfter(source, new string('"', quotes), at + quotes, keepEnd: false);
+        while (index + quotes < source.Length && source[index + quotes] == '"') quotes++;
+        return FindTerminator(source, new string('"', quotes), index + quotes, excludeTerminator: false);
     }
 
-    private static int EndOfVerbatim(string source, int at)
+    private static int FindEndOfVerbatimString(string source, int index)
     {
-        for (; at < source.Length; at++)
+        for (; index < source.Length; index++)
         {
-            if (source[at] != '"') continue;
-            if (at + 1 < source.Length && source[at + 1] == '"') at++;
-            else return at + 1;
+            if (source[index] != '"') continue;
+            if (index + 1 < source.Length && source[index + 1] == '"') index++;
+            else return index + 1;
         }
 
-        return at;
+        return index;
     }
 
-    private static int EndOfQuoted(string source, int at, char quote)
+    private static int FindEndOfQuotedLiteral(string source, int index, char quote)
     {
-        for (; at < source.Length && source[at] != '\n'; at++)
+        for (; index < source.Length && source[index] != '\n'; index++)
         {
-            if (source[at] == '\\') at++;
-            else if (source[at] == quote) return at + 1;
+            if (source[index] == '\\') index++;
+            else if (source[index] == quote) return index + 1;
         }
 
-        return Math.Min(at, source.Length);
+        return Math.Min(index, source.Length);
     }
 }

@@ -37,43 +37,43 @@ public partial class FormatTests
         Assert.Equal(isTooWide, FindWideLines(line.Replace("@", new string('x', ColumnsMax), StringComparison.Ordinal)).Any());
 
     [Fact]
-    public void Using_directives_are_sorted_and_those_of_System_come_first() =>
-        Assert.All(Files, path => Assert.True(IsSorted(Repository.Read(path)), path));
+    public void Using_directives_are_sorted_with_System_namespaces_first() =>
+        Assert.All(Files, path => Assert.True(AreUsingsSorted(Repository.Read(path)), path));
 
     [Fact]
-    public void Members_are_not_called_by_way_of_this() =>
-        Assert.All(Files, path => Assert.False(Qualified().IsMatch(CSharpText.CodeOnly(Repository.Read(path))), path));
+    public void Member_access_is_not_qualified_with_this() =>
+        Assert.All(Files, path => Assert.False(ThisQualifier().IsMatch(CSharpText.BlankCommentsAndLiterals(Repository.Read(path))), path));
 
     [Fact]
-    public void Files_have_no_byte_order_mark_and_each_line_ends_with_a_line_feed_alone() =>
-        Assert.All(Files, path => Assert.True(IsPlain(File.ReadAllBytes(Path.Combine(Repository.Root, path))), path));
+    public void Files_have_Unix_line_endings_and_no_byte_order_mark() =>
+        Assert.All(Files, path => Assert.True(HasUnixLineEndingsAndNoBom(File.ReadAllBytes(Path.Combine(Repository.Root, path))), path));
 
     [Theory]
     [InlineData("\uFEFFclass A;\n")]
     [InlineData("class A;\r\n")]
     [InlineData("class A;")]
-    public void What_is_not_plain_is_seen(string text) => Assert.False(IsPlain(Encoding.UTF8.GetBytes(text)));
+    public void Encoding_check_detects_a_byte_order_mark_CRLF_and_a_missing_final_newline(string text) => Assert.False(HasUnixLineEndingsAndNoBom(Encoding.UTF8.GetBytes(text)));
 
     [Theory]
     [InlineData("using System.Text;\nusing System.Globalization;\n")]
     [InlineData("using Membership.Links;\nusing System.Text;\n")]
-    public void What_is_not_sorted_is_seen(string text) => Assert.False(IsSorted(text));
+    public void Sort_check_detects_unsorted_using_directives(string text) => Assert.False(AreUsingsSorted(text));
 
     private static IEnumerable<int> FindWideLines(string source) =>
         CSharpText.WithoutLiterals(source).Split('\n').Index().Where(static line => line.Item.Length > ColumnsMax).Select(static line => line.Index + 1);
 
-    private static bool IsPlain(ReadOnlySpan<byte> file) => !file.StartsWith(Encoding.UTF8.Preamble) && !file.Contains((byte)'\r') && file is [] or [.., (byte)'\n'];
+    private static bool HasUnixLineEndingsAndNoBom(ReadOnlySpan<byte> file) => !file.StartsWith(Encoding.UTF8.Preamble) && !file.Contains((byte)'\r') && file is [] or [.., (byte)'\n'];
 
-    private static bool IsSorted(string text)
+    private static bool AreUsingsSorted(string text)
     {
-        var names = Using().Matches(text).Select(match => match.Groups["name"].Value).ToArray();
+        var names = UsingDirective().Matches(text).Select(match => match.Groups["name"].Value).ToArray();
         return names.SequenceEqual(names.OrderBy(name => name != "System" && !name.StartsWith("System.", StringComparison.Ordinal)).ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
     }
 
     /// <summary>Matches ordinary using directives. Aliases and static directives follow those and are not matched.</summary>
     [GeneratedRegex(@"^using (?<name>[\w.]+);", RegexOptions.Multiline)]
-    private static partial Regex Using();
+    private static partial Regex UsingDirective();
 
     [GeneratedRegex(@"\bthis\.[_\w]+")]
-    private static partial Regex Qualified();
+    private static partial Regex ThisQualifier();
 }

@@ -17,7 +17,7 @@ public class LicenseTests
     [Fact]
     public void Every_shipped_package_is_listed_in_the_third_party_notices()
     {
-        var listed = Repository.Lines(Notices)
+        var listed = Repository.ReadLines(Notices)
             .Select(line => line.Trim())
             .Where(line => line.StartsWith(PackageLabel, StringComparison.Ordinal))
             .Select(line => line[PackageLabel.Length..].Trim());

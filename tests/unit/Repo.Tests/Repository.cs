@@ -5,7 +5,7 @@ namespace Membership.Repo.Tests;
 /// <summary>Gives tests access to the repository's sources and documents. Build output is excluded from the file lists.</summary>
 internal static class Repository
 {
-    private static readonly string[] BuiltFolders = ["bin", "obj", ".git", ".build", "artifacts", "node_modules", "TestResults", "__pycache__", ".venv"];
+    private static readonly string[] ExcludedFolders = ["bin", "obj", ".git", ".build", "artifacts", "node_modules", "TestResults", "__pycache__", ".venv"];
     private static readonly string[] TextExtensions =
     [
         ".cs", ".csproj", ".props", ".targets", ".sln", ".json", ".md", ".proto", ".sh", ".txt", ".yml", ".yaml", ".html", ".css", ".js",
@@ -17,7 +17,7 @@ internal static class Repository
 
     /// <summary>The sorted paths of all text files, relative to <see cref="Root"/> and with forward slashes.</summary>
     public static IReadOnlyList<string> TextFiles { get; } =
-        [.. Walk(Root).Where(path => TextExtensions.Contains(Path.GetExtension(path))).Select(Relative).Order(StringComparer.Ordinal)];
+        [.. EnumerateFiles(Root).Where(path => TextExtensions.Contains(Path.GetExtension(path))).Select(ToRelativePath).Order(StringComparer.Ordinal)];
 
     /// <summary>Returns the text files under <paramref name="folder"/> that have the given extension.</summary>
     public static IEnumerable<string> Files(string folder, string extension) =>
@@ -27,20 +27,20 @@ internal static class Repository
     public static string Read(string path) => File.ReadAllText(Path.Combine(Root, path));
 
     /// <summary>Reads the lines of a file, given its path relative to the repository root.</summary>
-    public static string[] Lines(string path) => File.ReadAllLines(Path.Combine(Root, path));
+    public static string[] ReadLines(string path) => File.ReadAllLines(Path.Combine(Root, path));
 
     /// <summary>Returns whether a file or folder exists at a path relative to the repository root.</summary>
-    public static bool Has(string path) => File.Exists(Path.Combine(Root, path)) || Directory.Exists(Path.Combine(Root, path));
+    public static bool Exists(string path) => File.Exists(Path.Combine(Root, path)) || Directory.Exists(Path.Combine(Root, path));
 
-    private static string Relative(string path) => Path.GetRelativePath(Root, path).Replace('\\', '/');
+    private static string ToRelativePath(string path) => Path.GetRelativePath(Root, path).Replace('\\', '/');
 
-    private static IEnumerable<string> Walk(string folder)
+    private static IEnumerable<string> EnumerateFiles(string folder)
     {
         foreach (var file in Directory.EnumerateFiles(folder)) yield return file;
         foreach (var child in Directory.EnumerateDirectories(folder))
         {
-            if (BuiltFolders.Contains(Path.GetFileName(child)) || new DirectoryInfo(child).LinkTarget is not null) continue;
-            foreach (var file in Walk(child)) yield return file;
+            if (ExcludedFolders.Contains(Path.GetFileName(child)) || new DirectoryInfo(child).LinkTarget is not null) continue;
+            foreach (var file in EnumerateFiles(child)) yield return file;
         }
     }
 

@@ -7,7 +7,7 @@ namespace Membership.Repo.Tests;
 public partial class SourceTests
 {
     /// <summary>Type names that may occur in several projects, because each program has its own type for the same purpose.</summary>
-    private static readonly string[] OncePerProgram = ["CommandLine", "ExitCode", "Program", "StartException"];
+    private static readonly string[] PerProgramTypeNames = ["CommandLine", "ExitCode", "Program", "StartException"];
 
     /// <summary>Maps each range of log event ids (the id divided by 1000) to the components that own it. A range is never reused.</summary>
     private static readonly Dictionary<int, string> EventRanges = new()
@@ -26,12 +26,12 @@ public partial class SourceTests
     private static IEnumerable<string> Sources => Repository.Files("src", ".cs");
 
     [Fact]
-    public void Every_public_type_says_what_it_is()
+    public void Every_public_type_has_a_doc_comment()
     {
         var documented = new Dictionary<string, bool>();
         foreach (var path in Sources)
         {
-            var lines = Repository.Lines(path);
+            var lines = Repository.ReadLines(path);
             var @namespace = lines.FirstOrDefault(line => line.StartsWith("namespace ", StringComparison.Ordinal)) ?? path;
             var isOuterPublic = false;
             for (var at = 0; at < lines.Length; at++)
@@ -40,7 +40,7 @@ public partial class SourceTests
                 var found = PublicType().Match(lines[at]);
                 if (!found.Success || !isOuterPublic) continue;
                 var type = $"{@namespace.TrimEnd(';')}.{found.Groups["name"].Value}";
-                documented[type] = documented.GetValueOrDefault(type) || HasDocstring(lines, at);
+                documented[type] = documented.GetValueOrDefault(type) || HasDocComment(lines, at);
             }
         }
 
@@ -52,24 +52,24 @@ public partial class SourceTests
     public void Event_ids_are_unique_and_in_a_known_range()
     {
         var seen = new Dictionary<int, string>();
-        var wrong = new List<string>();
+        var violations = new List<string>();
         foreach (var path in Sources)
         {
             foreach (Match found in EventId().Matches(Repository.Read(path)))
             {
                 var id = int.Parse(found.Groups["id"].Value, System.Globalization.CultureInfo.InvariantCulture);
-                if (!seen.TryAdd(id, path)) wrong.Add($"event id {id} is used twice: {seen[id]} and {path}");
-                if (!EventRanges.ContainsKey(id / 1000)) wrong.Add($"event id {id} in {path} is outside the ranges assigned to components");
+                if (!seen.TryAdd(id, path)) violations.Add($"event id {id} is used twice: {seen[id]} and {path}");
+                if (!EventRanges.ContainsKey(id / 1000)) violations.Add($"event id {id} in {path} is outside the ranges assigned to components");
             }
         }
 
-        Assert.Empty(wrong);
+        Assert.Empty(violations);
     }
 
     [Fact]
-    public void Every_event_of_the_daemon_is_in_the_manual()
+    public void Every_daemon_log_event_is_documented()
     {
-        var rows = Repository.Lines("docs/operating/logs.md").Select(static line => line.Split('|')).Where(static cells => cells.Length > 3).SelectMany(static cells => cells[1].Split(',', StringSplitOptions.TrimEntries)).ToHashSet();
+        var rows = Repository.ReadLines("docs/operating/logs.md").Select(static line => line.Split('|')).Where(static cells => cells.Length > 3).SelectMany(static cells => cells[1].Split(',', StringSplitOptions.TrimEntries)).ToHashSet();
         var logged = Sources.Where(static path => path.StartsWith("src/Daemon/", StringComparison.Ordinal)).SelectMany(path => EventId().Matches(Repository.Read(path))).Select(static found => found.Groups["id"].Value).ToList();
 
         Assert.NotEmpty(logged);
@@ -77,9 +77,9 @@ public partial class SourceTests
     }
 
     [Fact]
-    public void Every_invariant_the_code_checks_is_listed()
+    public void Every_invariant_that_the_code_checks_is_documented()
     {
-        var listed = Repository.Has("docs/protocol/invariants.md") ? Repository.Read("docs/protocol/invariants.md") : "";
+        var listed = Repository.Exists("docs/protocol/invariants.md") ? Repository.Read("docs/protocol/invariants.md") : "";
         var checkedIds = Sources.Concat(Repository.Files("tests", ".cs")).SelectMany(path => InvariantId().Matches(Repository.Read(path))).Select(static found => found.Groups["id"].Value).ToHashSet();
 
         Assert.Contains("TOTEM-4", checkedIds);
@@ -91,33 +91,33 @@ public partial class SourceTests
         Assert.Empty(
             from path in Sources
             where !path.StartsWith("src/Failover/", StringComparison.Ordinal)
-            from Match found in BareVersionCheck().Matches(CSharpText.CodeOnly(Repository.Read(path)))
+            from Match found in BareVersionCheck().Matches(CSharpText.BlankCommentsAndLiterals(Repository.Read(path)))
             select $"{path}: {found.Value}");
 
     [Fact]
-    public void A_name_means_one_type_in_the_whole_product()
+    public void Type_names_are_unique_across_the_product_projects()
     {
         var types =
             from path in Sources
             from Match found in OuterTypeName().Matches(Repository.Read(path))
             group path.Split('/')[1] by found.Groups["name"].Value;
 
-        Assert.Empty(from type in types where type.Distinct().Count() > 1 && !OncePerProgram.Contains(type.Key) select $"{type.Key} is declared in {string.Join(" and ", type.Distinct())}; give the types distinct names");
+        Assert.Empty(from type in types where type.Distinct().Count() > 1 && !PerProgramTypeNames.Contains(type.Key) select $"{type.Key} is declared in {string.Join(" and ", type.Distinct())}; give the types distinct names");
     }
 
     [Fact]
-    public void Nothing_is_left_for_later()
+    public void Sources_contain_no_TODO_markers_or_unimplemented_members()
     {
-        var left =
+        var markers =
             from path in Sources
-            from line in Repository.Lines(path).Select((text, index) => (text, number: index + 1))
-            where LeftForLater().IsMatch(line.text)
+            from line in Repository.ReadLines(path).Select((text, index) => (text, number: index + 1))
+            where UnfinishedWorkMarker().IsMatch(line.text)
             select $"{path}:{line.number}: {line.text.Trim()}";
 
-        Assert.Empty(left);
+        Assert.Empty(markers);
     }
 
-    private static bool HasDocstring(string[] lines, int at)
+    private static bool HasDocComment(string[] lines, int at)
     {
         var above = at - 1;
         while (above >= 0 && (lines[above].TrimStart().StartsWith('[') || lines[above].TrimEnd().EndsWith(")]", StringComparison.Ordinal))) above--;
@@ -143,5 +143,5 @@ public partial class SourceTests
     private static partial Regex BareVersionCheck();
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX|NotImplementedException)\b")]
-    private static partial Regex LeftForLater();
+    private static partial Regex UnfinishedWorkMarker();
 }

@@ -8,7 +8,7 @@ namespace Membership.Repo.Tests;
 [SupportedOSPlatform("linux")]
 public sealed class TarballTests : IDisposable
 {
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnerOnlyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("membership-tarball-");
 
@@ -19,29 +19,29 @@ public sealed class TarballTests : IDisposable
     {
         string[] existing = ["root", "root/usr", "root/usr/bin", "root/etc", "root/etc/membership"];
         string[] packed = ["usr/bin/mbr", "usr/sbin/membershipd", "usr/share/doc/membership/README.md"];
-        foreach (var directory in existing) Directory.CreateDirectory(At(directory), Private);
-        Directory.CreateSymbolicLink(At("root/usr/sbin"), "bin");
+        foreach (var directory in existing) Directory.CreateDirectory(GetScratchPath(directory), OwnerOnlyMode);
+        Directory.CreateSymbolicLink(GetScratchPath("root/usr/sbin"), "bin");
         Write("root/usr/bin/ip");
         foreach (var file in packed) Write($"files/{file}");
-        Directory.CreateDirectory(At("files/etc/membership"));
-        File.SetUnixFileMode(At("files/usr/sbin/membershipd"), Private);
+        Directory.CreateDirectory(GetScratchPath("files/etc/membership"));
+        File.SetUnixFileMode(GetScratchPath("files/usr/sbin/membershipd"), OwnerOnlyMode);
 
         Run(Path.Combine(Repository.Root, "packaging/debian/tarball.sh"), "files", "membership.tar.gz", "1700000000");
         Run("tar", "-C", "root", "-xpzf", "membership.tar.gz");
 
-        Assert.Equal("bin", new DirectoryInfo(At("root/usr/sbin")).LinkTarget);
-        Assert.True(File.Exists(At("root/usr/sbin/ip")));
-        Assert.All(existing, directory => Assert.Equal(Private, File.GetUnixFileMode(At(directory))));
-        Assert.All(packed, file => Assert.Equal($"files/{file}", File.ReadAllText(At($"root/{file}"))));
-        Assert.Equal((UnixFileMode)0b111_101_101, File.GetUnixFileMode(At("root/usr/bin/membershipd")));
+        Assert.Equal("bin", new DirectoryInfo(GetScratchPath("root/usr/sbin")).LinkTarget);
+        Assert.True(File.Exists(GetScratchPath("root/usr/sbin/ip")));
+        Assert.All(existing, directory => Assert.Equal(OwnerOnlyMode, File.GetUnixFileMode(GetScratchPath(directory))));
+        Assert.All(packed, file => Assert.Equal($"files/{file}", File.ReadAllText(GetScratchPath($"root/{file}"))));
+        Assert.Equal((UnixFileMode)0b111_101_101, File.GetUnixFileMode(GetScratchPath("root/usr/bin/membershipd")));
     }
 
-    private string At(string path) => Path.Combine(_scratch.FullName, path);
+    private string GetScratchPath(string path) => Path.Combine(_scratch.FullName, path);
 
     private void Write(string path)
     {
-        Directory.CreateDirectory(At(path[..path.LastIndexOf('/')]));
-        File.WriteAllText(At(path), path);
+        Directory.CreateDirectory(GetScratchPath(path[..path.LastIndexOf('/')]));
+        File.WriteAllText(GetScratchPath(path), path);
     }
 
     private void Run(string program, params string[] arguments)

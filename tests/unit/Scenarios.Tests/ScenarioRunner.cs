@@ -15,21 +15,21 @@ namespace Membership.Scenarios.Tests;
 /// </remarks>
 public sealed partial class ScenarioRunner
 {
-    private const int DeliveriesShown = 8;
-    private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(120);
+    private const int MaxDeliveriesShown = 8;
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(120);
 
     /// <summary>The time without events after which the cluster counts as settled. It exceeds the longest heartbeat interval (2 s, between non-neighbours).</summary>
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan StepUntilTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly List<(int Node, string Text)> _lines = [];
+    private readonly List<(int Node, string Text)> _outputLines = [];
     private readonly List<DatagramFilter> _filters = [];
     private readonly List<(byte[] Bytes, int From, byte Link, int To)> _keptForReplay = [];
-    private readonly Dictionary<int, int> _delivered = [];
-    private readonly Dictionary<int, int> _failed = [];
-    private World? _world;
-    private WorldOptions _options = new();
-    private HashSet<string> _shown = [];
+    private readonly Dictionary<int, int> _deliveredCountByNode = [];
+    private readonly Dictionary<int, int> _failedCountByNode = [];
+    private SimulatedCluster? _world;
+    private SimulatedClusterOptions _options = new();
+    private HashSet<string> _shownTopics = [];
     private (int Node, DatagramKind Kind)? _awaitedSend;
     private bool _sendSeen;
 
@@ -39,14 +39,14 @@ public sealed partial class ScenarioRunner
         public int RemainingMatches { get; set; } = int.MaxValue;
     }
 
-    private World World => _world ?? throw new FormatException("the first command must be 'cluster'");
+    private SimulatedCluster World => _world ?? throw new FormatException("the first command must be 'cluster'");
 
     /// <summary>Runs one block and returns its output. Identical lines from several nodes are merged into one.</summary>
     public IReadOnlyList<string> Run(ScenarioBlock block)
     {
-        _lines.Clear();
-        _delivered.Clear();
-        _failed.Clear();
+        _outputLines.Clear();
+        _deliveredCountByNode.Clear();
+        _failedCountByNode.Clear();
         foreach (var command in block.Commands)
         {
             try
@@ -58,18 +58,18 @@ public sealed partial class ScenarioRunner
                 throw new FormatException($"'{command}': {failed.Message}", failed);
             }
         }
-        foreach (var (node, count) in _delivered.Where(entry => entry.Value > DeliveriesShown).OrderBy(entry => entry.Key))
+        foreach (var (node, count) in _deliveredCountByNode.Where(entry => entry.Value > MaxDeliveriesShown).OrderBy(entry => entry.Key))
         {
-            _lines.Add((node, $"... and {count - DeliveriesShown} more deliveries"));
+            _outputLines.Add((node, $"... and {count - MaxDeliveriesShown} more deliveries"));
         }
-        foreach (var violation in World.History.Violations) _lines.Add((0, $"VIOLATION {violation}"));
+        foreach (var violation in World.History.Violations) _outputLines.Add((0, $"VIOLATION {violation}"));
         return MergeIdenticalLines();
     }
 
     /// <summary>Checks the complete history and returns its invariant violations. Call after the last block.</summary>
     public IReadOnlyList<Violation> Finish()
     {
-        World.History.Finish(new HistoryEnding());
+        World.History.RunFinalChecks(new HistoryEnding());
         return World.History.Violations;
     }
 
@@ -87,75 +87,75 @@ public sealed partial class ScenarioRunner
             case "step": StepUntil(named["until"].Trim('(', ')')); break;
             case "advance": World.RunTo(World.Now + ParseNanoseconds(positional[0])); break;
             case "settle": Settle(); break;
-            case "cut": Cut(positional, named); break;
+            case "cut": BlockLinks(positional, named); break;
             case "heal": World.Network.HealAll(); break;
             case "drop" or "keep": AddFilter(words[0] == "keep", positional, named); break;
-            case "replay": foreach (var (bytes, from, link, to) in _keptForReplay) World.Replay(from, link, to, bytes); break;
+            case "replay": foreach (var (bytes, from, link, to) in _keptForReplay) World.ReplayDatagram(from, link, to, bytes); break;
             case "crash": foreach (var host in HostsOf(positional)) host.Crash(); break;
-            case "leave": foreach (var host in HostsOf(positional)) host.Leave(); break;
-            case "pause": Host(positional[0]).Pause(ParseNanoseconds(positional[1])); break;
-            case "summary": Summarise(); break;
+            case "leave": foreach (var host in HostsOf(positional)) host.LeaveCluster(); break;
+            case "pause": GetHost(positional[0]).PauseDaemon(ParseNanoseconds(positional[1])); break;
+            case "summary": PrintNodeSummaries(); break;
             default: throw new FormatException($"unknown command '{words[0]}'");
         }
     }
 
     private void CreateCluster(Dictionary<string, string> named)
     {
-        _options = new WorldOptions
+        _options = new SimulatedClusterOptions
         {
-            Nodes = int.Parse(named["nodes"], CultureInfo.InvariantCulture),
-            Links = named.TryGetValue("links", out var links) ? int.Parse(links, CultureInfo.InvariantCulture) : 1,
-            Token = ParseDuration(named, "token", 1000),
-            Consensus = ParseDuration(named, "consensus", 1200),
-            LinkDown = ParseDuration(named, "link-down", 600),
+            NodeCount = int.Parse(named["nodes"], CultureInfo.InvariantCulture),
+            LinkCount = named.TryGetValue("links", out var links) ? int.Parse(links, CultureInfo.InvariantCulture) : 1,
+            TokenTimeout = ParseDuration(named, "token", 1000),
+            ConsensusTimeout = ParseDuration(named, "consensus", 1200),
+            LinkDownTimeout = ParseDuration(named, "link-down", 600),
         };
-        _shown = [.. (named.GetValueOrDefault("show") ?? "views,messages,gather").Split(',')];
-        _world = new World(_options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
+        _shownTopics = [.. (named.GetValueOrDefault("show") ?? "views,messages,gather").Split(',')];
+        _world = new SimulatedCluster(_options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
         foreach (var host in _world.Hosts) host.SupportedProtocolVersion = 0;   // scenarios test the ring; protocol version messages would only add token traffic
-        _world.Network.Options = new NetworkOptions { Latency = (long)ParseDuration(named, "hop", 1).TotalNanoseconds, Unreachable = 1 };
+        _world.Network.Options = new NetworkOptions { Latency = (long)ParseDuration(named, "hop", 1).TotalNanoseconds, PortUnreachableProbability = 1 };
         _world.Network.DropFilter = OnSent;
         _world.LogEventReported = OnLogEvent;
-        _world.ViewInstalled = (host, view) => AddOutput("views", host, Describe.Format(view));
+        _world.ViewInstalled = (host, view) => AddOutput("views", host, NodeEventFormatter.Format(view));
         _world.MessageDelivered = OnDelivered;
         _world.MessageFailed = (host, counter) => AddOutput("messages", host, $"failed own message {counter}");
     }
 
-    private void OnLogEvent(Host host, NodeLogEvent logEvent)
+    private void OnLogEvent(SimulatedHost host, NodeLogEvent logEvent)
     {
         var topic = logEvent switch
         {
             NodeLogEvent.Ring { Event: TotemLogEvent.StateChanged } => "states",
             NodeLogEvent.Ring { Event: TotemLogEvent.Recovering } => "recovery",
-            NodeLogEvent.Ring { Event: TotemLogEvent.Consensus } => "consensus",
+            NodeLogEvent.Ring { Event: TotemLogEvent.ConsensusReached } => "consensus",
             NodeLogEvent.Ring { Event: TotemLogEvent.Committing } => "commits",
             NodeLogEvent.Ring => "gather",
             NodeLogEvent.Peer => "peers",
             NodeLogEvent.Link => "links",
             _ => "gather",
         };
-        AddOutput(topic, host, Describe.Format(logEvent, World.Nodes));
+        AddOutput(topic, host, NodeEventFormatter.Format(logEvent, World.Nodes));
     }
 
-    private void OnDelivered(Host host, Delivery delivery, byte[] payload)
+    private void OnDelivered(SimulatedHost host, Delivery delivery, byte[] payload)
     {
-        var count = _delivered[host.Position] = _delivered.GetValueOrDefault(host.Position) + 1;
-        if (count > DeliveriesShown) return;
+        var count = _deliveredCountByNode[host.NodeIndex] = _deliveredCountByNode.GetValueOrDefault(host.NodeIndex) + 1;
+        if (count > MaxDeliveriesShown) return;
         var isText = payload.Length <= 40 && payload.All(value => value is >= 32 and < 127);
         AddOutput("messages", host, string.Create(
             CultureInfo.InvariantCulture,
-            $"deliver {Describe.EnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} {(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
+            $"deliver {NodeEventFormatter.FormatEnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} {(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
     }
 
-    private bool OnSent(Datagram datagram, int to)
+    private bool OnSent(SimulatedDatagram datagram, int to)
     {
         var kind = DatagramInspector.GetKind(datagram.Bytes);
-        if (_awaitedSend is { } awaited && awaited.Kind == kind && awaited.Node == datagram.From) _sendSeen = true;
+        if (_awaitedSend is { } awaited && awaited.Kind == kind && awaited.Node == datagram.SenderIndex) _sendSeen = true;
         foreach (var filter in _filters)
         {
-            if ((filter.Kind is { } wanted && wanted != kind) || (filter.From is { } from && from != datagram.From) || (filter.To is { } target && target != to)) continue;
+            if ((filter.Kind is { } wanted && wanted != kind) || (filter.From is { } from && from != datagram.SenderIndex) || (filter.To is { } target && target != to)) continue;
             if (filter.RemainingMatches-- <= 0) continue;
             if (!filter.KeepsCopy) return true;
-            _keptForReplay.Add((datagram.Bytes.ToArray(), datagram.From, datagram.Link, to));
+            _keptForReplay.Add((datagram.Bytes.ToArray(), datagram.SenderIndex, datagram.Link, to));
         }
         return false;
     }
@@ -167,33 +167,33 @@ public sealed partial class ScenarioRunner
             ? new byte[int.Parse(bytes, CultureInfo.InvariantCulture)]
             : Encoding.ASCII.GetBytes(positional[1].Trim('"'));
         var count = named.TryGetValue("times", out var times) ? int.Parse(times, CultureInfo.InvariantCulture) : 1;
-        var result = Host(positional[0]).Submit(payload, level, count);
-        if (result.Status != SubmitStatus.Accepted) _lines.Add((Host(positional[0]).Position, $"submit refused: {Describe.EnumName(result.Status)}"));
+        var result = GetHost(positional[0]).Submit(payload, level, count);
+        if (result.Status != SubmitStatus.Accepted) _outputLines.Add((GetHost(positional[0]).NodeIndex, $"submit refused: {NodeEventFormatter.FormatEnumName(result.Status)}"));
     }
 
     private void StepUntil(string condition)
     {
         var words = condition.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var host = Host(words[0]);
-        var deadline = World.Now + (long)StepMax.TotalNanoseconds;
+        var host = GetHost(words[0]);
+        var deadline = World.Now + (long)StepUntilTimeout.TotalNanoseconds;
         Func<bool> isMet;
         if (words[1] == "sends")
         {
-            _awaitedSend = (host.Position, ParseKind(words[2]));
+            _awaitedSend = (host.NodeIndex, ParseKind(words[2]));
             _sendSeen = false;
             isMet = () => _sendSeen;
         }
         else if (words[1] == "delivers")
         {
-            var before = _delivered.GetValueOrDefault(host.Position);
-            isMet = () => _delivered.GetValueOrDefault(host.Position) > before;
+            var before = _deliveredCountByNode.GetValueOrDefault(host.NodeIndex);
+            isMet = () => _deliveredCountByNode.GetValueOrDefault(host.NodeIndex) > before;
         }
         else
         {
             var state = Enum.Parse<TotemState>(words[1], ignoreCase: true);
-            isMet = () => host.Node?.State == state;
+            isMet = () => host.Node?.RingState == state;
         }
-        if (!World.RunTo(deadline, isMet)) _lines.Add((host.Position, $"never: {condition}"));
+        if (!World.RunTo(deadline, isMet)) _outputLines.Add((host.NodeIndex, $"never: {condition}"));
         _awaitedSend = null;
     }
 
@@ -201,42 +201,42 @@ public sealed partial class ScenarioRunner
     private void Settle()
     {
         var quiet = (long)QuietPeriod.TotalNanoseconds;
-        var deadline = World.Now + (long)SettleMax.TotalNanoseconds;
+        var deadline = World.Now + (long)SettleTimeout.TotalNanoseconds;
         var (seen, since) = (_eventCount, World.Now);
         while (World.Now < deadline && World.History.Violations.Count == 0)
         {
             World.RunTo(World.Now + (quiet / 64));
             if (_eventCount != seen) (seen, since) = (_eventCount, World.Now);
-            if (World.Now - since >= quiet && World.Hosts.All(host => host.Node is null or { State: TotemState.Operational, QueuedBytes: 0 })) return;
+            if (World.Now - since >= quiet && World.Hosts.All(host => host.Node is null or { RingState: TotemState.Operational, QueuedBytes: 0 })) return;
         }
-        _lines.Add((-1, "not settled"));
+        _outputLines.Add((-1, "not settled"));
     }
 
     private int _eventCount;
 
-    private void Cut(List<string> positional, Dictionary<string, string> named)
+    private void BlockLinks(List<string> positional, Dictionary<string, string> named)
     {
         int? link = named.TryGetValue("link", out var name) ? name[0] - 'A' : null;
         if (positional is [var single] && single.Contains("->", StringComparison.Ordinal))
         {
             var ends = single.Split("->");
-            Cut([Host(ends[0]).Position], [Host(ends[1]).Position], link, isBothWays: false);
+            BlockLinks([GetHost(ends[0]).NodeIndex], [GetHost(ends[1]).NodeIndex], link, isBothWays: false);
             return;
         }
         var first = ParseNodeSet(positional[0]);
-        var second = positional.Count > 1 ? ParseNodeSet(positional[1]) : [.. Enumerable.Range(0, _options.Nodes).Except(first)];
-        Cut(first, second, link, isBothWays: true);
+        var second = positional.Count > 1 ? ParseNodeSet(positional[1]) : [.. Enumerable.Range(0, _options.NodeCount).Except(first)];
+        BlockLinks(first, second, link, isBothWays: true);
     }
 
-    private void Cut(List<int> from, List<int> to, int? onlyLink, bool isBothWays)
+    private void BlockLinks(List<int> from, List<int> to, int? onlyLink, bool isBothWays)
     {
         foreach (var (source, target) in from.SelectMany(source => to.Select(target => (source, target))))
         {
-            for (var link = 0; link < _options.Links; link++)
+            for (var link = 0; link < _options.LinkCount; link++)
             {
                 if (onlyLink is { } only && only != link) continue;
-                World.Network.Cut(source, target, link, 1);
-                if (isBothWays) World.Network.Cut(target, source, link, 1);
+                World.Network.ChangeLinkBlockCount(source, target, link, 1);
+                if (isBothWays) World.Network.ChangeLinkBlockCount(target, source, link, 1);
             }
         }
     }
@@ -250,28 +250,28 @@ public sealed partial class ScenarioRunner
         }
         var filter = new DatagramFilter(
             named.TryGetValue("kind", out var kind) ? ParseKind(kind) : null,
-            named.TryGetValue("from", out var from) ? Host(from).Position : null,
-            named.TryGetValue("to", out var to) ? Host(to).Position : null,
+            named.TryGetValue("from", out var from) ? GetHost(from).NodeIndex : null,
+            named.TryGetValue("to", out var to) ? GetHost(to).NodeIndex : null,
             keeps);
         if (named.TryGetValue("count", out var count)) filter.RemainingMatches = int.Parse(count, CultureInfo.InvariantCulture);
         _filters.Add(filter);
     }
 
     /// <summary>Outputs each node's state, its view and the number of messages that it delivered in this block.</summary>
-    private void Summarise()
+    private void PrintNodeSummaries()
     {
         foreach (var host in World.Hosts)
         {
             var text = host.Node is not { } node ? "is down"
-                : $"{Describe.EnumName(node.State)} in {(host.View is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, delivered {_delivered.GetValueOrDefault(host.Position)}";
-            _lines.Add((host.Position, text));
+                : $"{NodeEventFormatter.FormatEnumName(node.RingState)} in {(host.LastRegularView is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, delivered {_deliveredCountByNode.GetValueOrDefault(host.NodeIndex)}";
+            _outputLines.Add((host.NodeIndex, text));
         }
     }
 
-    private void AddOutput(string topic, Host host, string text)
+    private void AddOutput(string topic, SimulatedHost host, string text)
     {
         _eventCount++;
-        if (_shown.Contains(topic)) _lines.Add((host.Position, RingIncarnationPattern().Replace(text, "$1")));
+        if (_shownTopics.Contains(topic)) _outputLines.Add((host.NodeIndex, RingIncarnationPattern().Replace(text, "$1")));
     }
 
     /// <summary>Merges identical output lines. The n-th occurrences of a text on all nodes become one line, placed where the earliest of them appeared.</summary>
@@ -279,7 +279,7 @@ public sealed partial class ScenarioRunner
     {
         var places = new Dictionary<(string Text, int Time), (int Place, List<int> Nodes)>();
         var times = new Dictionary<(int, string), int>();
-        foreach (var (node, text) in _lines)
+        foreach (var (node, text) in _outputLines)
         {
             var time = times[(node, text)] = times.GetValueOrDefault((node, text)) + 1;
             if (!places.TryGetValue((text, time), out var entry)) places[(text, time)] = entry = (places.Count, []);
@@ -292,10 +292,10 @@ public sealed partial class ScenarioRunner
         ];
     }
 
-    private Host Host(string number) => World.Hosts[int.Parse(number, CultureInfo.InvariantCulture) - 1];
+    private SimulatedHost GetHost(string number) => World.Hosts[int.Parse(number, CultureInfo.InvariantCulture) - 1];
 
-    private IEnumerable<Host> HostsOf(List<string> positional) =>
-        positional.Contains("all") ? World.Hosts : positional.Where(word => char.IsDigit(word[0])).Select(Host);
+    private IEnumerable<SimulatedHost> HostsOf(List<string> positional) =>
+        positional.Contains("all") ? World.Hosts : positional.Where(word => char.IsDigit(word[0])).Select(GetHost);
 
     private static List<int> ParseNodeSet(string text) => [.. text.Trim('(', ')').Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture) - 1)];
 

@@ -13,14 +13,14 @@ public class ScenarioTests
     public void Scenario_produces_its_expected_output(string name)
     {
         var path = Path.Combine(Folder(), name + ".txt");
-        var scenario = Scenario.Parse(File.ReadAllText(path));
+        var scenario = ScenarioFile.Parse(File.ReadAllText(path));
         var runner = new ScenarioRunner();
 
         List<IReadOnlyList<string>> outputs = [.. scenario.Blocks.Select(runner.Run)];
 
         Assert.Empty(runner.Finish());
-        if (Environment.GetEnvironmentVariable("REWRITE") == "1") File.WriteAllText(path, scenario.Rewrite(outputs));
-        else Assert.Equal(File.ReadAllText(path), scenario.Rewrite(outputs));
+        if (Environment.GetEnvironmentVariable("REWRITE") == "1") File.WriteAllText(path, scenario.FormatWithActualOutput(outputs));
+        else Assert.Equal(File.ReadAllText(path), scenario.FormatWithActualOutput(outputs));
     }
 
     private static string Folder([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "scenarios");

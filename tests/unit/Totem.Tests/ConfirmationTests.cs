@@ -13,25 +13,25 @@ public sealed class ConfirmationTests
         var ring = OrderingTests.CreateFormedRing(3);
         var hop = TimeSpan.FromMilliseconds(100);
         ring.HopLatency = hop;
-        ring.Run(TimeSpan.FromSeconds(1));
-        var before = ring[1].Confirmed!.Value;
+        ring.RunFor(TimeSpan.FromSeconds(1));
+        var before = ring[1].LastRingConfirmation!.Value;
 
-        Assert.True(ring.RunUntil(() => ring[1].Confirmed != before, TimeSpan.FromSeconds(1)));
+        Assert.True(ring.RunUntil(() => ring[1].LastRingConfirmation != before, TimeSpan.FromSeconds(1)));
 
-        Assert.True(ring.Now - ring[1].Confirmed!.Value.Since >= hop * 3, $"confirmed as of {ring[1].Confirmed!.Value.Since}, current time {ring.Now}");
-        Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].Confirmed!.Value.Ring);
+        Assert.True(ring.Now - ring[1].LastRingConfirmation!.Value.Since >= hop * 3, $"confirmed as of {ring[1].LastRingConfirmation!.Value.Since}, current time {ring.Now}");
+        Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].LastRingConfirmation!.Value.Ring);
     }
 
     [Fact]
     public void Idle_ring_confirmation_is_at_most_about_two_token_hold_times_old_on_every_node()
     {
         var ring = OrderingTests.CreateFormedRing(4);
-        ring.Run(TimeSpan.FromSeconds(1));
+        ring.RunFor(TimeSpan.FromSeconds(1));
 
         for (var i = 0; i < 3000; i++)
         {
-            ring.Run(TimeSpan.FromMilliseconds(1));
-            Assert.All(ring.Nodes, node => Assert.True(ring.Now - node.Confirmed!.Value.Since < TokenHoldTime * 2.2));
+            ring.RunFor(TimeSpan.FromMilliseconds(1));
+            Assert.All(ring.Nodes, node => Assert.True(ring.Now - node.LastRingConfirmation!.Value.Since < TokenHoldTime * 2.2));
         }
     }
 
@@ -39,14 +39,14 @@ public sealed class ConfirmationTests
     public void Confirmation_does_not_advance_while_the_token_is_lost()
     {
         var ring = OrderingTests.CreateFormedRing(3);
-        ring.Run(TimeSpan.FromSeconds(1));
+        ring.RunFor(TimeSpan.FromSeconds(1));
         ring.ShouldDrop = (from, _, _) => from == 2;
-        ring.Run(TokenHoldTime * 1.5);
-        var last = ring[1].Confirmed;
+        ring.RunFor(TokenHoldTime * 1.5);
+        var last = ring[1].LastRingConfirmation;
 
-        ring.Run(TimeSpan.FromMilliseconds(500));
+        ring.RunFor(TimeSpan.FromMilliseconds(500));
 
-        Assert.Equal(last, ring[1].Confirmed);
+        Assert.Equal(last, ring[1].LastRingConfirmation);
     }
 
     [Fact]
@@ -54,9 +54,9 @@ public sealed class ConfirmationTests
     {
         var ring = new TestRing(1);
         ring.StartAll();
-        ring.Run(TimeSpan.FromSeconds(5));
+        ring.RunFor(TimeSpan.FromSeconds(5));
 
-        Assert.True(ring.Now - ring[1].Confirmed!.Value.Since <= TokenHoldTime);
-        Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].Confirmed!.Value.Ring);
+        Assert.True(ring.Now - ring[1].LastRingConfirmation!.Value.Since <= TokenHoldTime);
+        Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].LastRingConfirmation!.Value.Ring);
     }
 }

@@ -23,8 +23,8 @@ public sealed class DataStructureTests
             }
 
             var all = new NodeSet((1UL << nodes) - 1);
-            var cliques = new Cliques(nodes, votes);
-            for (var self = 0; self < nodes; self++) Assert.Equal(ByBruteForce(self, all, matrix, cliques), cliques.MembershipOf(self, all, matrix));
+            var cliques = new MembershipCliqueFinder(nodes, votes);
+            for (var self = 0; self < nodes; self++) Assert.Equal(FindCliqueByBruteForce(self, all, matrix, cliques), cliques.FindMembershipOf(self, all, matrix));
         }
     }
 
@@ -33,13 +33,13 @@ public sealed class DataStructureTests
     {
         var matrix = new ConnectivityMatrix();
         foreach (var (left, right) in new[] { (0, 1), (0, 2), (1, 3), (2, 3) }) matrix.Connect(left, right);
-        var cliques = new Cliques(4, []);
+        var cliques = new MembershipCliqueFinder(4, []);
         var all = new NodeSet(0b1111);
 
-        Assert.Equal(new NodeSet(0b0011), cliques.MembershipOf(0, all, matrix));
-        Assert.Equal(new NodeSet(0b0011), cliques.MembershipOf(1, all, matrix));
-        Assert.Equal(new NodeSet(0b1100), cliques.MembershipOf(2, all, matrix));
-        Assert.Equal(new NodeSet(0b1100), cliques.MembershipOf(3, all, matrix));
+        Assert.Equal(new NodeSet(0b0011), cliques.FindMembershipOf(0, all, matrix));
+        Assert.Equal(new NodeSet(0b0011), cliques.FindMembershipOf(1, all, matrix));
+        Assert.Equal(new NodeSet(0b1100), cliques.FindMembershipOf(2, all, matrix));
+        Assert.Equal(new NodeSet(0b1100), cliques.FindMembershipOf(3, all, matrix));
     }
 
     [Theory]
@@ -66,22 +66,22 @@ public sealed class DataStructureTests
         var expected = 1UL;
         while (!queue.IsEmpty)
         {
-            var length = queue.Pack(body, out var counter, out var isSafe);
-            var pieces = new PieceReader(body.AsSpan(0, length));
+            var length = queue.PackIntoFrame(body, out var counter, out var isSafe);
+            var pieces = new MessagePieceReader(body.AsSpan(0, length));
             var endsSafe = false;
             for (; pieces.TryNext(out var piece); counter++)
             {
                 endsSafe |= piece.IsLast && piece.Level == DeliveryLevel.Safe;
-                if (!piece.IsWhole && !reassembly.Add(counter, piece)) continue;
+                if (!piece.IsWhole && !reassembly.AddFragment(counter, piece)) continue;
                 Assert.Equal(expected++, counter);
-                received.Add((piece.IsWhole ? piece.Payload.ToArray() : reassembly.Message.ToArray(), piece.Level));
+                received.Add((piece.IsWhole ? piece.Payload.ToArray() : reassembly.CompletedMessage.ToArray(), piece.Level));
             }
 
             Assert.False(pieces.IsMalformed);
             Assert.Equal(isSafe, endsSafe);
         }
 
-        Assert.Equal(0, queue.Bytes);
+        Assert.Equal(0, queue.QueuedBytes);
         Assert.Equal(sent.Count, received.Count);
         Assert.All(sent.Zip(received), pair => Assert.True(pair.First.Level == pair.Second.Level && pair.First.Bytes.AsSpan().SequenceEqual(pair.Second.Bytes)));
     }
@@ -94,20 +94,20 @@ public sealed class DataStructureTests
         new Random(9).NextBytes(payload);
         queue.TryAdd(1, DeliveryLevel.Agreed, 0, [], payload);
         var body = new byte[1000];
-        queue.Pack(body, out _, out _);
-        queue.Rewind();
+        queue.PackIntoFrame(body, out _, out _);
+        queue.RestartFirstMessage();
 
         var reassembly = new MessageReassembly(1 << 20);
         var isComplete = false;
         while (!queue.IsEmpty)
         {
-            var length = queue.Pack(body, out var counter, out _);
-            var pieces = new PieceReader(body.AsSpan(0, length));
-            while (pieces.TryNext(out var piece)) isComplete |= reassembly.Add(counter, piece);
+            var length = queue.PackIntoFrame(body, out var counter, out _);
+            var pieces = new MessagePieceReader(body.AsSpan(0, length));
+            while (pieces.TryNext(out var piece)) isComplete |= reassembly.AddFragment(counter, piece);
         }
 
         Assert.True(isComplete);
-        Assert.Equal(payload, reassembly.Message.ToArray());
+        Assert.Equal(payload, reassembly.CompletedMessage.ToArray());
     }
 
     [Fact]
@@ -123,12 +123,12 @@ public sealed class DataStructureTests
     public void Out_of_sequence_or_oversized_fragment_discards_the_partial_message()
     {
         var reassembly = new MessageReassembly(100);
-        Assert.False(reassembly.Add(1, new Piece(Piece.FirstFlag, 0, 0, 6, "abc"u8)));
-        Assert.False(reassembly.Add(1, new Piece(Piece.LastFlag, 0, 2, 0, "def"u8)));
-        Assert.False(reassembly.Add(1, new Piece(Piece.LastFlag, 0, 1, 0, "def"u8)));
-        Assert.False(reassembly.Add(2, new Piece(Piece.FirstFlag, 0, 0, 101, "abc"u8)));
-        Assert.False(reassembly.Add(3, new Piece(Piece.FirstFlag, 0, 0, 5, "abc"u8)));
-        Assert.False(reassembly.Add(3, new Piece(Piece.LastFlag, 0, 1, 0, "def"u8)));
+        Assert.False(reassembly.AddFragment(1, new MessagePiece(MessagePiece.FirstFlag, 0, 0, 6, "abc"u8)));
+        Assert.False(reassembly.AddFragment(1, new MessagePiece(MessagePiece.LastFlag, 0, 2, 0, "def"u8)));
+        Assert.False(reassembly.AddFragment(1, new MessagePiece(MessagePiece.LastFlag, 0, 1, 0, "def"u8)));
+        Assert.False(reassembly.AddFragment(2, new MessagePiece(MessagePiece.FirstFlag, 0, 0, 101, "abc"u8)));
+        Assert.False(reassembly.AddFragment(3, new MessagePiece(MessagePiece.FirstFlag, 0, 0, 5, "abc"u8)));
+        Assert.False(reassembly.AddFragment(3, new MessagePiece(MessagePiece.LastFlag, 0, 1, 0, "def"u8)));
     }
 
     [Fact]
@@ -146,9 +146,9 @@ public sealed class DataStructureTests
         Assert.False(window.TryAdd(new Seq(9), [1]));
 
         window.MarkDelivered(new Seq(1));
-        window.Release(new Seq(2));
+        window.ReleaseStableFrames(new Seq(2));
 
-        Assert.Equal(new Seq(1), window.Released);
+        Assert.Equal(new Seq(1), window.ReleasedSeq);
         Assert.True(window.HasReceived(new Seq(1)));
         Assert.True(window.TryAdd(new Seq(9), [1]));
     }
@@ -156,7 +156,7 @@ public sealed class DataStructureTests
     [Fact]
     public void Flap_hold_down_starts_at_the_third_flap_and_doubles_up_to_a_minute()
     {
-        var holdDown = new HoldDown();
+        var holdDown = new FlapDamper();
         var at = new Instant(0);
         var times = new List<double>();
         for (var i = 0; i < 10; i++)
@@ -173,7 +173,7 @@ public sealed class DataStructureTests
     [Fact]
     public void Hold_down_stays_capped_at_a_minute_after_years_of_flapping()
     {
-        var (holdDown, at, time) = (new HoldDown(), new Instant(0), TimeSpan.Zero);
+        var (holdDown, at, time) = (new FlapDamper(), new Instant(0), TimeSpan.Zero);
 
         for (var flap = 0; flap < 2_000_000; flap++) at += time = flap % 7 == 6 ? holdDown.RecordReceiveFailure(at) : holdDown.RecordFlap(at);
 
@@ -185,7 +185,7 @@ public sealed class DataStructureTests
     {
         var delay = TimeSpan.Zero;
 
-        var delays = Enumerable.Range(0, 100_000).Select(_ => (delay = MergeBackoff.After(delay)).TotalSeconds).ToList();
+        var delays = Enumerable.Range(0, 100_000).Select(_ => (delay = MergeBackoff.GetNextDelay(delay)).TotalSeconds).ToList();
 
         Assert.Equal([1, 2, 4, 8, 16], delays.Take(5));
         Assert.Equal([30], delays.Skip(5).Distinct());
@@ -195,14 +195,14 @@ public sealed class DataStructureTests
     public void Send_allowance_per_token_visit_respects_the_window_visit_limit_and_fair_share()
     {
         var flow = new FlowControl(100_000, 40_000);
-        Assert.Equal(40_000, flow.Allowance(0, 0, 500_000));
-        Assert.Equal(10_000, flow.Allowance(90_000, 0, 500_000));
-        Assert.Equal(0, flow.Allowance(200_000, 0, 500_000));
-        Assert.Equal(25_000, flow.Allowance(0, 300_000, 100_000));
-        Assert.Equal(FlowControl.ShareBytesMin, flow.Allowance(0, 10_000_000, 10));
+        Assert.Equal(40_000, flow.GetSendAllowance(0, 0, 500_000));
+        Assert.Equal(10_000, flow.GetSendAllowance(90_000, 0, 500_000));
+        Assert.Equal(0, flow.GetSendAllowance(200_000, 0, 500_000));
+        Assert.Equal(25_000, flow.GetSendAllowance(0, 300_000, 100_000));
+        Assert.Equal(FlowControl.FairShareBytesMin, flow.GetSendAllowance(0, 10_000_000, 10));
 
-        Assert.Equal(30_000u, flow.FlowAfter(0, 30_000));
-        Assert.Equal(10_000u, flow.FlowAfter(30_000, 10_000));
+        Assert.Equal(30_000u, flow.UpdateRotationBytes(0, 30_000));
+        Assert.Equal(10_000u, flow.UpdateRotationBytes(30_000, 10_000));
     }
 
     [Fact]
@@ -217,11 +217,11 @@ public sealed class DataStructureTests
             return false;
         };
         for (var i = 0; i < 20; i++) ring[(i % 3) + 1].Submit(new byte[random.Next(3000)]);
-        ring.Run(TimeSpan.FromSeconds(1));
-        ring.Cut(2, 3);
-        ring.Run(TimeSpan.FromSeconds(1));
-        ring.Heal(2, 3);
-        ring.Run(TimeSpan.FromSeconds(2));
+        ring.RunFor(TimeSpan.FromSeconds(1));
+        ring.DisconnectPair(2, 3);
+        ring.RunFor(TimeSpan.FromSeconds(1));
+        ring.ReconnectPair(2, 3);
+        ring.RunFor(TimeSpan.FromSeconds(2));
         Assert.Equal(7, corpus.Select(packet => packet[0]).Distinct().Count(kind => kind is >= 1 and <= 7) + (corpus.Any(packet => packet[0] == 5) ? 0 : 1));
 
         for (var i = 0; i < 50_000; i++)
@@ -233,11 +233,11 @@ public sealed class DataStructureTests
             target.ReceivePacket((target.Position + 1) % 3, ring.Nodes[(target.Position + 1) % 3].Incarnation, packet);
         }
 
-        ring.Run(TimeSpan.FromSeconds(30));
+        ring.RunFor(TimeSpan.FromSeconds(30));
         Assert.All(ring.Nodes, node => Assert.Equal(3, node.Core.View!.Members.Count));
     }
 
-    private static NodeSet ByBruteForce(int self, NodeSet all, ConnectivityMatrix matrix, Cliques cliques)
+    private static NodeSet FindCliqueByBruteForce(int self, NodeSet all, ConnectivityMatrix matrix, MembershipCliqueFinder cliques)
     {
         var rest = all;
         while (true)
@@ -255,7 +255,7 @@ public sealed class DataStructureTests
         }
     }
 
-    private static bool IsLower(NodeSet left, NodeSet right) => left != right && left.Contains(new NodeSet(left.Bits ^ right.Bits).First);
+    private static bool IsLower(NodeSet left, NodeSet right) => left != right && left.Contains(new NodeSet(left.Bits ^ right.Bits).FirstPosition);
 
     private static bool IsClique(NodeSet set, ConnectivityMatrix matrix)
     {

@@ -16,7 +16,7 @@ public sealed class MembershipTests
         Assert.True(ring.RunUntil(() => survivors.All(node => node.Core.View!.Members.Count == 4 && node.Core.State == TotemState.Operational), TimeSpan.FromMilliseconds(160)));
         Assert.Single(survivors.Select(node => node.Core.View!.Id).Distinct());
         Assert.All(survivors, node => Assert.Equal(3, node.Views.Count));
-        Assert.All(survivors, node => Assert.True(node.Views[1].Transitional));
+        Assert.All(survivors, node => Assert.True(node.Views[1].IsTransitional));
     }
 
     [Theory]
@@ -32,16 +32,16 @@ public sealed class MembershipTests
             for (var i = 0; i < 40; i++)
             {
                 foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}", i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
-                ring.Run(TimeSpan.FromMicroseconds(random.Next(500)));
+                ring.RunFor(TimeSpan.FromMicroseconds(random.Next(500)));
             }
 
             ring.Crash(crashed);
-            ring.Run(Second * 8);
+            ring.RunFor(Second * 8);
 
             var survivors = ring.Nodes.Where(node => node.Position != crashed - 1).ToList();
             Assert.All(survivors, node => Assert.Equal(4, node.Core.View!.Members.Count));
-            Assert.Single(survivors.Select(node => node.Texts).Distinct());
-            Assert.All(survivors, node => Assert.Equal(40, node.Messages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
+            Assert.Single(survivors.Select(node => node.DeliveredTexts).Distinct());
+            Assert.All(survivors, node => Assert.Equal(40, node.DeliveredMessages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
         }
     }
 
@@ -50,31 +50,31 @@ public sealed class MembershipTests
     {
         var ring = OrderingTests.CreateFormedRing(5);
         Partition(ring);
-        ring.Run(Second * 2);
+        ring.RunFor(Second * 2);
         Assert.Equal([3, 3, 3, 2, 2], ring.Nodes.Select(node => node.Core.View!.Members.Count));
         ring[1].Submit("left");
         ring[5].Submit("right");
-        ring.Run(Second);
-        foreach (var (left, right) in CrossPartitionPairs()) ring.Heal(left, right);
+        ring.RunFor(Second);
+        foreach (var (left, right) in CrossPartitionPairs()) ring.ReconnectPair(left, right);
 
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View!.Members.Count == 5), Second));
 
         ring[2].Submit("all");
-        ring.Run(Second);
-        Assert.Equal("left all", ring[3].Texts);
-        Assert.Equal("right all", ring[4].Texts);
+        ring.RunFor(Second);
+        Assert.Equal("left all", ring[3].DeliveredTexts);
+        Assert.Equal("right all", ring[4].DeliveredTexts);
     }
 
     [Fact]
     public void A_partial_mesh_settles_on_one_clique_and_stays_there()
     {
         var ring = OrderingTests.CreateFormedRing(3);
-        ring.Cut(2, 3);
-        ring.Run(Second * 2);
+        ring.DisconnectPair(2, 3);
+        ring.RunFor(Second * 2);
         Assert.Equal([2, 2, 1], ring.Nodes.Select(node => node.Core.View!.Members.Count));
         var views = ring.Nodes.Sum(node => node.Views.Count);
 
-        ring.Run(Second * 60);
+        ring.RunFor(Second * 60);
 
         Assert.Equal(views, ring.Nodes.Sum(node => node.Views.Count));
     }
@@ -87,11 +87,11 @@ public sealed class MembershipTests
         ring[4].Core.Leave(ring.Now, ring[4]);
 
         Assert.True(ring.RunUntil(() => ring.Nodes.Take(3).All(node => node.Core.View!.Members.Count == 3), TimeSpan.FromMilliseconds(100)));
-        ring.Run(Second);
+        ring.RunFor(Second);
 
         Assert.True(ring[4].HasLeft);
-        Assert.Empty(ring[4].Failures);
-        Assert.All(ring.Nodes, node => Assert.Equal(100, node.Messages.Count));
+        Assert.Empty(ring[4].FailedMessageCounters);
+        Assert.All(ring.Nodes, node => Assert.Equal(100, node.DeliveredMessages.Count));
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class MembershipTests
         var ring = OrderingTests.CreateFormedRing(3);
         var before = ring[1].Core.View!.Number;
         ring.Crash(1);
-        ring.Run(Second);
+        ring.RunFor(Second);
         ring.Restart(1);
 
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View?.Members.Count == 3), Second * 2));
@@ -109,7 +109,7 @@ public sealed class MembershipTests
 
     private static void Partition(TestRing ring)
     {
-        foreach (var (left, right) in CrossPartitionPairs()) ring.Cut(left, right);
+        foreach (var (left, right) in CrossPartitionPairs()) ring.DisconnectPair(left, right);
     }
 
     private static IEnumerable<(int Left, int Right)> CrossPartitionPairs() =>

@@ -25,13 +25,13 @@ public sealed class OrderingTests
         for (var i = 0; i < 200; i++)
         {
             foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}", i % 3 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
-            ring.Run(TimeSpan.FromMicroseconds(150));
+            ring.RunFor(TimeSpan.FromMicroseconds(150));
         }
 
-        ring.Run(Second);
+        ring.RunFor(Second);
 
-        Assert.Equal(600, ring[1].Messages.Count);
-        Assert.Single(ring.Nodes.Select(node => node.Texts).Distinct());
+        Assert.Equal(600, ring[1].DeliveredMessages.Count);
+        Assert.Single(ring.Nodes.Select(node => node.DeliveredTexts).Distinct());
     }
 
     [Fact]
@@ -43,13 +43,13 @@ public sealed class OrderingTests
         for (var i = 0; i < 300; i++)
         {
             foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}");
-            ring.Run(TimeSpan.FromMilliseconds(1));
+            ring.RunFor(TimeSpan.FromMilliseconds(1));
         }
 
-        ring.Run(Second * 3);
+        ring.RunFor(Second * 3);
 
-        Assert.Equal(1200, ring[1].Messages.Count);
-        Assert.Single(ring.Nodes.Select(node => node.Texts).Distinct());
+        Assert.Equal(1200, ring[1].DeliveredMessages.Count);
+        Assert.Single(ring.Nodes.Select(node => node.DeliveredTexts).Distinct());
         Assert.All(ring.Nodes, node => Assert.Single(node.Views));
     }
 
@@ -61,10 +61,10 @@ public sealed class OrderingTests
         new Random(2).NextBytes(large);
         ring[2].Submit(large);
         ring[2].Submit("after");
-        ring.Run(Second);
+        ring.RunFor(Second);
 
-        Assert.All(ring.Nodes, node => Assert.Equal([2_000_000, 5], node.Messages.Select(m => m.Length)));
-        Assert.Single(ring.Nodes.Select(node => node.Texts).Distinct());
+        Assert.All(ring.Nodes, node => Assert.Equal([2_000_000, 5], node.DeliveredMessages.Select(m => m.Length)));
+        Assert.Single(ring.Nodes.Select(node => node.DeliveredTexts).Distinct());
     }
 
     /// <summary>Covers the race in which a request for the idle token reaches the next holder just before the token does.</summary>
@@ -76,13 +76,13 @@ public sealed class OrderingTests
         for (var after = TimeSpan.Zero; after < hop * 30; after += hop / 4)
         {
             ring[1].Submit("before");
-            ring.Run(after);
-            var (before, since) = (ring[2].Messages.Count, ring.Now);
+            ring.RunFor(after);
+            var (before, since) = (ring[2].DeliveredMessages.Count, ring.Now);
             ring[2].Submit("waits");
-            while (!ring[2].Messages.Skip(before).Any(static message => message.Text == "waits")) ring.Run(hop / 4);
+            while (!ring[2].DeliveredMessages.Skip(before).Any(static message => message.Text == "waits")) ring.RunFor(hop / 4);
 
             Assert.True(ring.Now - since < hop * 12, $"a message submitted {after} after another node's message took {ring.Now - since}");
-            ring.Run(Second);
+            ring.RunFor(Second);
         }
     }
 
@@ -90,10 +90,10 @@ public sealed class OrderingTests
     public void An_idle_ring_holds_its_token()
     {
         var ring = CreateFormedRing(5);
-        ring.Run(Second);
+        ring.RunFor(Second);
         var before = ring.Nodes.Sum(node => node.Core.Counters.TokensReceived);
 
-        ring.Run(Second * 10);
+        ring.RunFor(Second * 10);
 
         Assert.InRange(ring.Nodes.Sum(node => node.Core.Counters.TokensReceived) - before, 5 * 30, 5 * 60);
         Assert.Equal(0, ring.Nodes.Sum(node => node.Core.Counters.TokensDropped));
@@ -103,27 +103,27 @@ public sealed class OrderingTests
     public void Message_on_an_idle_ring_does_not_wait_for_the_token_hold_to_expire()
     {
         var ring = CreateFormedRing(5);
-        ring.Run(Second);
+        ring.RunFor(Second);
         ring[4].Submit("now");
 
-        ring.Run(TimeSpan.FromMilliseconds(2));
+        ring.RunFor(TimeSpan.FromMilliseconds(2));
 
-        Assert.All(ring.Nodes, node => Assert.Equal("now", node.Texts));
+        Assert.All(ring.Nodes, node => Assert.Equal("now", node.DeliveredTexts));
     }
 
     [Fact]
     public void Message_on_an_idle_ring_is_delivered_promptly_after_a_token_loss()
     {
         var ring = CreateFormedRing(5);
-        ring.Run(Second);
+        ring.RunFor(Second);
         var lost = false;
         ring.ShouldDrop = (from, _, packet) => !lost && (lost = from == 3 && packet[0] == (byte)PacketKind.Token);
         Assert.True(ring.RunUntil(() => lost, Second));
         ring[4].Submit("now");
 
-        ring.Run(TimeSpan.FromMilliseconds(40));
+        ring.RunFor(TimeSpan.FromMilliseconds(40));
 
-        Assert.All(ring.Nodes, node => Assert.Equal("now", node.Texts));
+        Assert.All(ring.Nodes, node => Assert.Equal("now", node.DeliveredTexts));
     }
 
     internal static TestRing CreateFormedRing(int nodes, Func<TotemOptions, TotemOptions>? configure = null)
@@ -131,7 +131,7 @@ public sealed class OrderingTests
         var ring = new TestRing(nodes, configure);
         ring.StartAll();
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View?.Members.Count == nodes), Second * 2));
-        ring.Run(TimeSpan.FromMilliseconds(50));
+        ring.RunFor(TimeSpan.FromMilliseconds(50));
         return ring;
     }
 }

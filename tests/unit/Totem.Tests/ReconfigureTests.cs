@@ -7,7 +7,7 @@ namespace Membership.Totem.Tests;
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private static readonly NodeTable Old = Nodes(2, 3, 4), New = Nodes(1, 2, 3, 4);
+    private static readonly NodeTable OldNodeTable = CreateNodeTable(2, 3, 4), NewNodeTable = CreateNodeTable(1, 2, 3, 4);
 
     [Theory]
     [InlineData(0)]
@@ -22,16 +22,16 @@ public sealed class ReconfigureTests
         foreach (var number in new[] { 3, 4, 2 })
         {
             GenerateLoad(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(gapMs));
-            ring.Reconfigure(number, options => options with { Nodes = New });
+            ring.Reconfigure(number, options => options with { Nodes = NewNodeTable });
         }
 
         GenerateLoad(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(20));
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View?.Members.Count == 4), Second * 3));
-        ring.Run(Second);
+        ring.RunFor(Second);
 
         Assert.Single(ring.Nodes.Select(node => node.Core.View!.Id).Distinct());
-        Assert.All(Members(ring), node => Assert.Equal(sent * 3, node.Messages.Count));
-        Assert.Single(Members(ring).Select(node => node.Texts).Distinct());
+        Assert.All(Members(ring), node => Assert.Equal(sent * 3, node.DeliveredMessages.Count));
+        Assert.Single(Members(ring).Select(node => node.DeliveredTexts).Distinct());
         Assert.All(Members(ring), AssertNoNodeLeft);
         Assert.All(Members(ring), node => Assert.Equal(new NodeId(1), Assert.Single(node.Views.SelectMany(view => view.Joined)).Node));
     }
@@ -41,11 +41,11 @@ public sealed class ReconfigureTests
     {
         var ring = FormNodesTwoToFour();
         ring.Start(1);
-        foreach (var number in new[] { 2, 3 }) ring.Reconfigure(number, options => options with { Nodes = New });
+        foreach (var number in new[] { 2, 3 }) ring.Reconfigure(number, options => options with { Nodes = NewNodeTable });
 
-        ring.Run(Second * 30);
-        ring.Reconfigure(3, options => options with { Nodes = Nodes(1, 2, 3, 4, 5) });
-        ring.Run(Second * 30);
+        ring.RunFor(Second * 30);
+        ring.Reconfigure(3, options => options with { Nodes = CreateNodeTable(1, 2, 3, 4, 5) });
+        ring.RunFor(Second * 30);
 
         Assert.All(Members(ring), node => Assert.Equal(3, node.Core.View!.Members.Count));
         Assert.All(Members(ring), AssertNoNodeJoinedOrLeft);
@@ -74,11 +74,11 @@ public sealed class ReconfigureTests
                 ring.Reconfigure(2 * random.Next(1, 6), options => options with { Nodes = table });
             }
 
-            ring.Run(Second * 4);
+            ring.RunFor(Second * 4);
 
             Assert.All(members, AssertNoNodeJoinedOrLeft);
-            Assert.All(members, node => Assert.Equal(sent * 5, node.Messages.Count));
-            Assert.Single(members.Select(node => node.Texts).Distinct());
+            Assert.All(members, node => Assert.Equal(sent * 5, node.DeliveredMessages.Count));
+            Assert.Single(members.Select(node => node.DeliveredTexts).Distinct());
         }
     }
 
@@ -87,37 +87,37 @@ public sealed class ReconfigureTests
     {
         var ring = OrderingTests.CreateFormedRing(4);
         ring[1].Core.Leave(ring.Now, ring[1]);
-        ring.Run(Second);
+        ring.RunFor(Second);
         ring[1].IsUp = false;
         foreach (var node in Members(ring)) node.Views.Clear();
         var sent = 0;
         foreach (var number in new[] { 4, 2 })
         {
-            ring.Reconfigure(number, options => options with { Nodes = Old });
+            ring.Reconfigure(number, options => options with { Nodes = OldNodeTable });
             GenerateLoad(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(3));
         }
 
-        ring.Run(Second);
+        ring.RunFor(Second);
 
         Assert.All(Members(ring), AssertNoNodeJoinedOrLeft);
-        Assert.All(Members(ring), node => Assert.Equal(sent * 3, node.Messages.Count));
+        Assert.All(Members(ring), node => Assert.Equal(sent * 3, node.DeliveredMessages.Count));
     }
 
     [Fact]
     public void Changing_votes_and_timeouts_causes_no_view_change()
     {
         var ring = OrderingTests.CreateFormedRing(3);
-        ring.Run(Second);
+        ring.RunFor(Second);
         foreach (var node in ring.Nodes) node.Views.Clear();
         foreach (var (token, linkDown) in new[] { (250, 150), (5000, 3000), (250, 150), (1000, 600) })
         {
             foreach (var number in new[] { 2, 1, 3 })
             {
-                ring.Reconfigure(number, options => options.WithProfile(TimeSpan.FromMilliseconds(token), TimeSpan.FromMilliseconds(token * 1.2), TimeSpan.FromMilliseconds(linkDown)) with { Votes = [1, 2, 3] });
-                ring.Run(TimeSpan.FromMilliseconds(1));
+                ring.Reconfigure(number, options => options.WithTimingProfile(TimeSpan.FromMilliseconds(token), TimeSpan.FromMilliseconds(token * 1.2), TimeSpan.FromMilliseconds(linkDown)) with { Votes = [1, 2, 3] });
+                ring.RunFor(TimeSpan.FromMilliseconds(1));
             }
 
-            ring.Run(Second * 10);
+            ring.RunFor(Second * 10);
         }
 
         Assert.All(ring.Nodes, node => Assert.Empty(node.Views));
@@ -128,24 +128,24 @@ public sealed class ReconfigureTests
     {
         var ring = FormNodesTwoToFour();
 
-        Assert.Throws<InvariantBrokenException>(() => ring.Reconfigure(2, options => options with { Nodes = Nodes(1, 2, 3) }));
+        Assert.Throws<InvariantBrokenException>(() => ring.Reconfigure(2, options => options with { Nodes = CreateNodeTable(1, 2, 3) }));
     }
 
     /// <summary>A node that one member holds out for flapping is held out by all members, even if its position differs between their node tables.</summary>
     [Fact]
     public void Held_out_node_is_announced_correctly_by_a_member_with_a_different_node_table()
     {
-        var ring = new TestRing(5, options => options with { Nodes = options.Self.Value == 4 ? Nodes(2, 3, 4, 5) : Nodes(1, 2, 3, 4, 5) });
+        var ring = new TestRing(5, options => options with { Nodes = options.Self.Value == 4 ? CreateNodeTable(2, 3, 4, 5) : CreateNodeTable(1, 2, 3, 4, 5) });
         ring[1].IsUp = false;
         foreach (var number in new[] { 2, 3, 4, 5 }) ring.Start(number);
-        ring.Run(Second);
+        ring.RunFor(Second);
         var heldOut = new List<ulong>();
         for (var flap = 0; flap < 3; flap++)
         {
             Assert.True(ring.RunUntil(() => ring[4].Core.View!.Members.Count == 4, Second * 3));
-            foreach (var other in new[] { 2, 3, 4 }) ring.Cut(5, other);
+            foreach (var other in new[] { 2, 3, 4 }) ring.DisconnectPair(5, other);
             Assert.True(ring.RunUntil(() => ring[4].Core.View!.Members.Count == 3, Second));
-            foreach (var other in new[] { 2, 3, 4 }) ring.Heal(5, other);
+            foreach (var other in new[] { 2, 3, 4 }) ring.ReconnectPair(5, other);
         }
 
         ring.ShouldDrop = (from, _, packet) =>
@@ -153,7 +153,7 @@ public sealed class ReconfigureTests
             if (from == 4 && packet[0] == (byte)PacketKind.Announce) heldOut.Add(BitConverter.ToUInt64(packet.AsSpan(packet.Length - 8)));
             return false;
         };
-        ring.Run(Second * 0.9);
+        ring.RunFor(Second * 0.9);
 
         Assert.Contains(0b1000ul, heldOut); // the bit of node 5 in node 4's table
         Assert.All(heldOut, bits => Assert.True(bits is 0 or 0b1000, $"{bits:b}"));
@@ -168,7 +168,7 @@ public sealed class ReconfigureTests
     private static void AssertNoNodeLeft(TestNode node)
     {
         Assert.All(node.Views, view => Assert.Empty(view.Left));
-        Assert.DoesNotContain(node.LogEvents, logEvent => logEvent is TotemLogEvent.HeldOut or TotemLogEvent.Malformed);
+        Assert.DoesNotContain(node.LogEvents, logEvent => logEvent is TotemLogEvent.FlappingNodeExcluded or TotemLogEvent.MalformedPacketDropped);
     }
 
     private static void GenerateLoad(TestRing ring, IEnumerable<TestNode> senders, ref int sent, TimeSpan time)
@@ -178,7 +178,7 @@ public sealed class ReconfigureTests
         {
             sent++;
             foreach (var node in senders) node.Submit($"{node.Position}-{sent}", sent % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
-            ring.Run(TimeSpan.FromMicroseconds(300));
+            ring.RunFor(TimeSpan.FromMicroseconds(300));
         }
         while (ring.Now < end);
     }
@@ -186,7 +186,7 @@ public sealed class ReconfigureTests
     /// <summary>Forms a ring of the nodes 2 to 4, whose tables do not include node 1. Node 1 is not started.</summary>
     private static TestRing FormNodesTwoToFour()
     {
-        var ring = new TestRing(4, options => options with { Nodes = options.Self.Value == 1 ? New : Old });
+        var ring = new TestRing(4, options => options with { Nodes = options.Self.Value == 1 ? NewNodeTable : OldNodeTable });
         ring[1].IsUp = false;
         foreach (var number in new[] { 2, 3, 4 }) ring.Start(number);
         Assert.True(ring.RunUntil(() => Members(ring).All(node => node.Core.View?.Members.Count == 3), Second));
@@ -200,5 +200,5 @@ public sealed class ReconfigureTests
     private static NodeTable RandomTableWithEvenNodes(Random random) =>
         new(Enumerable.Range(1, 10).Where(id => id % 2 == 0 || random.Next(2) == 0).Select(id => new NodeId((ushort)id)));
 
-    private static NodeTable Nodes(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
+    private static NodeTable CreateNodeTable(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
 }

@@ -15,7 +15,7 @@ public sealed class RegressionTests
         ring.ShouldDrop = (_, to, packet) => to == 1 && packet[0] == (byte)PacketKind.Data;
         ring[2].Submit("two");
 
-        ring.Run(TimeSpan.FromMilliseconds(3900));
+        ring.RunFor(TimeSpan.FromMilliseconds(3900));
 
         Assert.Equal([2, 3], ring[2].Core.View!.Members.Select(member => (int)member.Node.Value));
         Assert.Equal(ring[2].Core.View!.Id, ring[3].Core.View!.Id);
@@ -31,14 +31,14 @@ public sealed class RegressionTests
 
         Assert.True(ring.RunUntil(() => ring[2].Core.State == TotemState.Operational && ring[2].Core.View!.Members.Count == 2, Second * 5));
         Assert.Equal([2, 3], ring[2].Core.View!.Members.Select(member => (int)member.Node.Value));
-        Assert.Equal("two", ring[3].Texts);
+        Assert.Equal("two", ring[3].DeliveredTexts);
     }
 
     [Fact]
     public void Recovery_can_retransmit_more_frames_than_fit_in_one_window()
     {
-        var ring = new TestRing(6, options => options with { WindowFrames = 64 });
-        foreach (var (left, right) in CrossPartitionPairs()) ring.Cut(left, right);
+        var ring = new TestRing(6, options => options with { FramesInFlightMax = 64 });
+        foreach (var (left, right) in CrossPartitionPairs()) ring.DisconnectPair(left, right);
         foreach (var node in ring.Nodes) node.Start();
         foreach (var group in new[] { 1, 3, 5 })
         {
@@ -47,20 +47,20 @@ public sealed class RegressionTests
         }
 
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View?.Members.Count == 2), Second * 2));
-        ring.Run(TimeSpan.FromMilliseconds(50));
+        ring.RunFor(TimeSpan.FromMilliseconds(50));
         ring.ShouldDrop = (_, _, packet) => packet[0] == (byte)PacketKind.Data && (packet[1] & DataFrame.EncapsulatedFlag) == 0;
         foreach (var group in new[] { 1, 3, 5 })
         {
             for (var i = 0; i < 25; i++) ring[group].Submit(new byte[1300]);
         }
 
-        ring.Run(TimeSpan.FromMilliseconds(20));
-        foreach (var (left, right) in CrossPartitionPairs()) ring.Heal(left, right);
+        ring.RunFor(TimeSpan.FromMilliseconds(20));
+        foreach (var (left, right) in CrossPartitionPairs()) ring.ReconnectPair(left, right);
 
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View!.Members.Count == 6), Second * 4));
         ring.ShouldDrop = (_, _, _) => false;
-        ring.Run(Second);
-        Assert.All(ring.Nodes, node => Assert.True(node.Messages.Count >= 25));
+        ring.RunFor(Second);
+        Assert.All(ring.Nodes, node => Assert.True(node.DeliveredMessages.Count >= 25));
     }
 
     [Theory]
@@ -70,12 +70,12 @@ public sealed class RegressionTests
     {
         var ring = OrderingTests.CreateFormedRing(3);
         ring[holder].Submit("first");
-        ring.Run(Second);
+        ring.RunFor(Second);
         for (var ahead = 2UL; ahead <= 4; ahead++) ring[1].ReceivePacket(1, ring[2].Incarnation, Frame(ring, ring.Table[1], new Seq(ahead), 0));
         ring[1].Submit("one");
-        ring.Run(Second);
+        ring.RunFor(Second);
 
-        Assert.All(ring.Nodes, node => Assert.Contains("one", node.Texts));
+        Assert.All(ring.Nodes, node => Assert.Contains("one", node.DeliveredTexts));
     }
 
     [Fact]
@@ -84,9 +84,9 @@ public sealed class RegressionTests
         var ring = OrderingTests.CreateFormedRing(3);
         ring[1].ReceivePacket(1, ring[2].Incarnation, Frame(ring, ring.Table[0], new Seq(1), 77));
         ring[1].Submit("one");
-        ring.Run(Second);
+        ring.RunFor(Second);
 
-        Assert.Equal("one", ring[1].Texts);
+        Assert.Equal("one", ring[1].DeliveredTexts);
     }
 
     [Fact]
@@ -98,10 +98,10 @@ public sealed class RegressionTests
         var length = token.Write(packet);
         ring[1].ReceivePacket(1, ring[2].Incarnation, packet[..length]);
         ring[1].Submit("one");
-        ring.Run(Second * 3);
+        ring.RunFor(Second * 3);
 
         Assert.All(ring.Nodes, node => Assert.Single(node.Views));
-        Assert.All(ring.Nodes, node => Assert.Equal("one", node.Texts));
+        Assert.All(ring.Nodes, node => Assert.Equal("one", node.DeliveredTexts));
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class RegressionTests
         var packet = Frame(ring, ring.Table[1], new Seq(1), 1, 65_530 - DataFrame.HeaderBytes);
         ring[1].ReceivePacket(1, ring[2].Incarnation, packet);
 
-        Assert.Equal(1, ring[1].Core.Counters.Malformed);
+        Assert.Equal(1, ring[1].Core.Counters.MalformedPackets);
         Assert.Equal(0, ring[1].Core.Counters.FramesReceived);
     }
 
@@ -122,17 +122,17 @@ public sealed class RegressionTests
         ring.ShouldDrop = (_, _, packet) => packet[0] == (byte)PacketKind.Token;
         ring[1].Submit("a");
         ring[1].Submit("b");
-        ring.Run(TimeSpan.FromMilliseconds(20));
+        ring.RunFor(TimeSpan.FromMilliseconds(20));
         for (var i = 0; i < 400; i++) ring[1].Submit(new byte[1300]);
         ring[3].MarkDead(0);
         ring[3].MarkReachable(0);
         ring.ShouldDrop = (_, _, _) => false;
         ring[1].Core.Leave(ring.Now, ring[1]);
-        ring.Run(Second * 2);
+        ring.RunFor(Second * 2);
 
         Assert.True(ring[1].HasLeft);
-        Assert.Empty(ring[1].Failures);
-        Assert.Equal(402, ring[2].Messages.Count);
+        Assert.Empty(ring[1].FailedMessageCounters);
+        Assert.Equal(402, ring[2].DeliveredMessages.Count);
     }
 
     [Fact]
@@ -143,12 +143,12 @@ public sealed class RegressionTests
         ring.ShouldDrop = (from, _, packet) =>
         {
             if (packet[0] != (byte)PacketKind.CommitToken || from != 2 || !commit.TryRead(packet.AsSpan(1))) return false;
-            commit.SetState(1, commit.State(1) with { High = new Seq(ulong.MaxValue), Aru = new Seq(ulong.MaxValue) });
+            commit.SetOldRingState(1, commit.GetOldRingState(1) with { HighestSeq = new Seq(ulong.MaxValue), Aru = new Seq(ulong.MaxValue) });
             commit.Write(packet);
             return false;
         };
         ring[2].Submit("two");
-        ring.Run(Second);
+        ring.RunFor(Second);
         ring[3].MarkDead(0);
         ring[3].MarkReachable(0);
 
@@ -166,16 +166,16 @@ public sealed class RegressionTests
             for (var i = 0; i < 60; i++)
             {
                 foreach (var node in ring.Nodes) node.Submit(new byte[random.Next(3000)], i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
-                ring.Run(TimeSpan.FromMicroseconds(random.Next(500)));
+                ring.RunFor(TimeSpan.FromMicroseconds(random.Next(500)));
             }
 
             ring.Crash(4);
-            ring.Run(Second * 8);
+            ring.RunFor(Second * 8);
 
             var survivors = ring.Nodes.Take(3).ToList();
             Assert.All(survivors, node => Assert.Equal(3, node.Core.View!.Members.Count));
-            Assert.Single(survivors.Select(node => node.Texts).Distinct());
-            Assert.All(survivors, node => Assert.Equal(60, node.Messages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
+            Assert.Single(survivors.Select(node => node.DeliveredTexts).Distinct());
+            Assert.All(survivors, node => Assert.Equal(60, node.DeliveredMessages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
         }
     }
 
@@ -184,7 +184,7 @@ public sealed class RegressionTests
         var frame = new byte[DataFrame.HeaderBytes + body];
         DataFrame.WriteHeader(frame, 0, sender, ring[1].Core.View!.Id.Ring, seq, counter);
         var piece = frame.AsSpan(DataFrame.HeaderBytes);
-        piece[0] = Piece.FirstFlag | Piece.LastFlag;
+        piece[0] = MessagePiece.FirstFlag | MessagePiece.LastFlag;
         System.Buffers.Binary.BinaryPrimitives.WriteUInt16LittleEndian(piece[2..], (ushort)(body - 4));
         return frame;
     }

@@ -4,9 +4,9 @@ using Membership.Testing;
 namespace Membership.Totem.Tests;
 
 /// <summary>Runs a few Totem nodes on virtual time over ideal links. A test can disconnect node pairs, drop packets and advance the clock.</summary>
-internal sealed class TestRing : VirtualTime<TestNode, Action>
+internal sealed class TestRing : DiscreteEventScheduler<TestNode, Action>
 {
-    private readonly HashSet<(int, int)> _cuts = [];
+    private readonly HashSet<(int, int)> _disconnectedPairs = [];
 
     public TestRing(int nodes, Func<TotemOptions, TotemOptions>? configure = null)
     {
@@ -47,7 +47,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     /// <summary>Applies changed options to a node as soon as its ring is stable, and connects it to any newly configured nodes.</summary>
     public void Reconfigure(int node, Func<TotemOptions, TotemOptions> change)
     {
-        if (!this[node].Core.IsSettled)
+        if (!this[node].Core.IsRingInstallSettled)
         {
             Schedule(HopLatency, () => Reconfigure(node, change));
             return;
@@ -70,28 +70,28 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
 
     public void SendPacket(int from, int to, byte[] packet)
     {
-        if (_cuts.Contains((from, to)) || ShouldDrop(from + 1, to + 1, packet)) return;
+        if (_disconnectedPairs.Contains((from, to)) || ShouldDrop(from + 1, to + 1, packet)) return;
         var incarnation = Nodes[from].Incarnation;
         Schedule(HopLatency, () =>
         {
-            if (Nodes[to].IsUp && !_cuts.Contains((from, to))) Nodes[to].ReceivePacket(from, incarnation, packet);
+            if (Nodes[to].IsUp && !_disconnectedPairs.Contains((from, to))) Nodes[to].ReceivePacket(from, incarnation, packet);
         });
     }
 
     /// <summary>Disconnects two nodes in both directions and notifies each that its peer is dead.</summary>
-    public void Cut(int left, int right)
+    public void DisconnectPair(int left, int right)
     {
-        _cuts.Add((left - 1, right - 1));
-        _cuts.Add((right - 1, left - 1));
+        _disconnectedPairs.Add((left - 1, right - 1));
+        _disconnectedPairs.Add((right - 1, left - 1));
         this[left].MarkDead(right - 1);
         this[right].MarkDead(left - 1);
         BroadcastConnectivity();
     }
 
-    public void Heal(int left, int right)
+    public void ReconnectPair(int left, int right)
     {
-        _cuts.Remove((left - 1, right - 1));
-        _cuts.Remove((right - 1, left - 1));
+        _disconnectedPairs.Remove((left - 1, right - 1));
+        _disconnectedPairs.Remove((right - 1, left - 1));
         this[left].MarkReachable(right - 1);
         this[right].MarkReachable(left - 1);
         BroadcastConnectivity();
@@ -135,13 +135,13 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 {
     private readonly TestRing _ring;
     private TotemOptions _options;
-    private ulong _reserved = 2048;
+    private ulong _reservedRingSequence = 2048;
 
     public TestNode(TestRing ring, int position, TotemOptions options)
     {
         (_ring, Position, _options) = (ring, position, options);
         Incarnation = new IncarnationId(7, ((ulong)(position + 1) << 32) + 1);
-        Core = new TotemNode(options, Incarnation.Short, 0, _reserved, 1400);
+        Core = new TotemNode(options, Incarnation.ShortId, 0, _reservedRingSequence, 1400);
     }
 
     public int Position { get; }
@@ -158,14 +158,14 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public List<View> Views { get; } = [];
 
-    public List<(Delivery Delivery, string Text, int Length)> Messages { get; } = [];
+    public List<(Delivery Delivery, string Text, int Length)> DeliveredMessages { get; } = [];
 
-    public List<ulong> Failures { get; } = [];
+    public List<ulong> FailedMessageCounters { get; } = [];
 
     public List<TotemLogEvent> LogEvents { get; } = [];
 
     /// <summary>The node's latest ring confirmation: the ring, and the time at which all its members are known to have been in it.</summary>
-    public (RingId Ring, Instant Since)? Confirmed { get; private set; }
+    public (RingId Ring, Instant Since)? LastRingConfirmation { get; private set; }
 
     public bool HasLeft { get; private set; }
 
@@ -174,8 +174,8 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     public void Restart()
     {
         Incarnation = new IncarnationId(7, Incarnation.Low + 1);
-        Core = new TotemNode(_options, Incarnation.Short, _reserved, _reserved + 1024, 1400);
-        _reserved += 1024;
+        Core = new TotemNode(_options, Incarnation.ShortId, _reservedRingSequence, _reservedRingSequence + 1024, 1400);
+        _reservedRingSequence += 1024;
         IsUp = true;
         ReachablePeers = NodeSet.Empty;
         Core.Start(_ring.Now, this);
@@ -198,16 +198,16 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     {
         if (!IsConfiguredWith(other) || !_ring.Nodes[other].IsConfiguredWith(Position)) return;
         ReachablePeers = ReachablePeers.With(other);
-        Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Reachable, PeerReason.Handshake, this);
+        Core.OnPeerStateChanged(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Reachable, PeerChangeReason.Handshake, this);
     }
 
-    public void MarkDead(int other, PeerReason reason = PeerReason.Silent)
+    public void MarkDead(int other, PeerChangeReason reason = PeerChangeReason.Silent)
     {
         ReachablePeers = ReachablePeers.Without(other);
-        Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Dead, reason, this);
+        Core.OnPeerStateChanged(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Dead, reason, this);
     }
 
-    public void ReceiveConnectivityRow(int other, IncarnationId incarnation, NodeSet hears) => Core.OnRow(_ring.Now, _ring.Table[other], incarnation, _options.Nodes.Translate(hears, _ring.Table), this);
+    public void ReceiveConnectivityRow(int other, IncarnationId incarnation, NodeSet hears) => Core.OnConnectivityReport(_ring.Now, _ring.Table[other], incarnation, _options.Nodes.TranslateSetFrom(hears, _ring.Table), this);
 
     private bool IsConfiguredWith(int other) => _options.Nodes.TryGetPosition(_ring.Table[other], out _);
 
@@ -216,18 +216,18 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
     {
         var result = Core.Submit(payload, level, 0, latencyHint);
-        Core.OnSubmitted(_ring.Now, this);
+        Core.FlushSubmittedMessages(_ring.Now, this);
         return result;
     }
 
-    public string Texts => string.Join(' ', Messages.Select(m => m.Text));
+    public string DeliveredTexts => string.Join(' ', DeliveredMessages.Select(m => m.Text));
 
     void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet)
     {
-        foreach (var to in _ring.Table.Translate(targets, _options.Nodes).Without(Position)) _ring.SendPacket(Position, to, packet.ToArray());
+        foreach (var to in _ring.Table.TranslateSetFrom(targets, _options.Nodes).Without(Position)) _ring.SendPacket(Position, to, packet.ToArray());
     }
 
-    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => _ring.SendPacket(Position, _ring.Table.Position(_options.Nodes[target]), packet.ToArray());
+    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => _ring.SendPacket(Position, _ring.Table.GetPosition(_options.Nodes[target]), packet.ToArray());
 
     void ITotemEffects.Flush()
     {
@@ -236,7 +236,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     void ITotemEffects.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
         var text = payload.Length <= 40 ? System.Text.Encoding.UTF8.GetString(payload) : Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(payload))[..8];
-        Messages.Add((delivery, text, payload.Length));
+        DeliveredMessages.Add((delivery, text, payload.Length));
         Log.Add($"{delivery.Ring}/{delivery.Seq}.{delivery.Index} {text}");
     }
 
@@ -246,14 +246,14 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
         Log.Add($"view {view.Id} {string.Join(',', view.Members.Select(m => m.Node))}");
     }
 
-    void ITotemEffects.RingConfirmed(RingId ring, Instant since) => Confirmed = (ring, since);
+    void ITotemEffects.RingConfirmed(RingId ring, Instant since) => LastRingConfirmation = (ring, since);
 
-    void ITotemEffects.Failed(ulong counter) => Failures.Add(counter);
+    void ITotemEffects.Failed(ulong counter) => FailedMessageCounters.Add(counter);
 
     void ITotemEffects.Reserve(ulong upTo) => _ring.Schedule(TimeSpan.FromMilliseconds(1), () =>
     {
-        _reserved = Math.Max(_reserved, upTo);
-        if (IsUp) Core.OnReserved(_ring.Now, upTo, this);
+        _reservedRingSequence = Math.Max(_reservedRingSequence, upTo);
+        if (IsUp) Core.OnRingSequenceReserved(_ring.Now, upTo, this);
     });
 
     void ITotemEffects.Neighbours(NodeSet neighbours)

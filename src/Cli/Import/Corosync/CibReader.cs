@@ -24,8 +24,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         }
         catch (XmlException error)
         {
-            var at = new OriginalLine(file.Name, error.LineNumber, "");
-            notes.Add(ImportNote.At(at, NoteKind.Mistake, $"the file is not a complete, well-formed cib.xml; {PacemakerFile.ExportHint}"));
+            var at = new ImportSourceLine(file.Name, error.LineNumber, "");
+            notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake, $"the file is not a complete, well-formed cib.xml; {PacemakerFile.ExportHint}"));
             return;
         }
         if (root.Name.LocalName is not ("cib" or "configuration" or "resources" or "primitive" or "group" or "clone"))
@@ -58,7 +58,7 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                 var members = element.Elements().Where(static each => each.Name.LocalName is "primitive" or "group").ToList();
                 var hasDevice = element.Descendants("primitive").Any(each => GetAttribute(FindTemplate(each) ?? each, "class") == "stonith");
                 file.Parents.Add((id, members.ConvertAll(static each => GetAttribute(each, "id")), hasDevice ? ReadSettings(element) : []));
-                file.UnsupportedItems.Add(new PacemakerItem(CreateOrigin(element, $"{kind} {id}")));
+                file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(element, $"{kind} {id}")));
                 members.ForEach(member => Visit(member, depth + 1));
                 break;
             case "primitive":
@@ -69,7 +69,7 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                 break;
             case "rsc_defaults" or "op_defaults":
                 file.UnsupportedItems.AddRange(element.Descendants("nvpair")
-                    .Select(pair => new PacemakerItem(CreateOrigin(pair, $"{kind} {GetAttribute(pair, "name")}"))));
+                    .Select(pair => new UnsupportedPacemakerItem(CreateOrigin(pair, $"{kind} {GetAttribute(pair, "name")}"))));
                 break;
             case "node":
                 var name = GetAttribute(element, "uname") is { Length: > 0 } uname ? uname : id;
@@ -77,12 +77,12 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                     [.. element.Descendants("nvpair").Select(pair => ReadSetting(pair, ""))]));
                 break;
             case "fencing-level":
-                ReadLevel(element);
+                ReadFencingLevel(element);
                 break;
             default:
                 if (kind == "rsc_location")
-                    ReadBan(element);
-                file.UnsupportedItems.Add(new PacemakerItem(CreateOrigin(element, $"{kind} {id}".TrimEnd())));
+                    ReadBanConstraint(element);
+                file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(element, $"{kind} {id}".TrimEnd())));
                 break;
         }
     }
@@ -97,26 +97,26 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         {
             var name = string.Join(':',
                 new[] { GetAttribute(agent, "class"), GetAttribute(agent, "provider"), GetAttribute(agent, "type") }.Where(static part => part.Length > 0));
-            file.UnsupportedItems.Add(new PacemakerItem(CreateOrigin(primitive, $"primitive {id} ({name})"), name));
+            file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(primitive, $"primitive {id} ({name})"), name));
         }
         else
         {
             var ownSettings = ReadSettings(primitive);
             var inherited = template is null ? [] : ReadSettings(template).FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
-            file.Devices.Add(new PacemakerDevice(CreateOrigin(primitive, $"stonith:{GetAttribute(agent, "type")} {id}"), id, GetAttribute(agent, "type"),
+            file.FenceDevices.Add(new PacemakerFenceDevice(CreateOrigin(primitive, $"stonith:{GetAttribute(agent, "type")} {id}"), id, GetAttribute(agent, "type"),
                 [.. ownSettings, .. inherited]));
         }
     }
 
-    private List<ForeignSetting> ReadSettings(XElement resource)
+    private List<SourceSetting> ReadSettings(XElement resource)
     {
-        var settings = new List<ForeignSetting>();
+        var settings = new List<SourceSetting>();
         foreach (var child in resource.Elements().Where(static each => each.Name.LocalName is not ("primitive" or "group")))
         {
             var (kind, set) = (child.Name.LocalName, ResolveIdRef(child));
             if (kind is not ("instance_attributes" or "meta_attributes"))
                 settings.AddRange(child.Elements("op").Select(static op => $"op {GetAttribute(op, "name")}").DefaultIfEmpty(kind)
-                    .Select(name => new ForeignSetting(CreateOrigin(child, name), name, "")));
+                    .Select(name => new SourceSetting(CreateOrigin(child, name), name, "")));
             else if (set.Descendants("rule").Any())
                 ReportError(set, $"{GetAttribute(resource, "id")}: a rule makes its settings depend on the node or the time; keep the settings that apply "
                     + "and remove the rule");
@@ -126,35 +126,35 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         return settings;
     }
 
-    private void ReadLevel(XElement level)
+    private void ReadFencingLevel(XElement level)
     {
-        var (kind, target) = level.Attribute("target-pattern") is { } pattern ? (LevelTarget.Pattern, pattern.Value)
+        var (kind, target) = level.Attribute("target-pattern") is { } pattern ? (FencingLevelTargetKind.Pattern, pattern.Value)
             : level.Attribute("target-attribute") is { } attribute
-                ? (LevelTarget.Attribute, $"{attribute.Value}={GetAttribute(level, "target-value")}")
-            : (LevelTarget.Name, GetAttribute(level, "target"));
+                ? (FencingLevelTargetKind.Attribute, $"{attribute.Value}={GetAttribute(level, "target-value")}")
+            : (FencingLevelTargetKind.Name, GetAttribute(level, "target"));
         var origin = CreateOrigin(level, $"fencing-level {target} {GetAttribute(level, "devices")}");
         if (int.TryParse(GetAttribute(level, "index"), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
-            file.Levels.Add(new PacemakerLevel(
+            file.FencingLevels.Add(new PacemakerFencingLevel(
                 origin, kind, target, index,
                 GetAttribute(level, "devices").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)));
         else
             ReportError(level, $"{origin.Text}: its index is not a number; use a value from 1 to 9");
     }
 
-    private void ReadBan(XElement location)
+    private void ReadBanConstraint(XElement location)
     {
-        if (PacemakerFile.IsBan(GetAttribute(location, "score")))
-            file.Bans.Add((GetAttribute(location, "rsc"), GetAttribute(location, "node")));
-        foreach (var rule in location.Elements("rule").Where(static rule => PacemakerFile.IsBan(GetAttribute(rule, "score"))))
+        if (PacemakerFile.IsBanScore(GetAttribute(location, "score")))
+            file.BanConstraints.Add((GetAttribute(location, "rsc"), GetAttribute(location, "node")));
+        foreach (var rule in location.Elements("rule").Where(static rule => PacemakerFile.IsBanScore(GetAttribute(rule, "score"))))
             if (rule.Elements().ToList() is [var only] && GetAttribute(only, "attribute") == "#uname" && GetAttribute(only, "operation") == "eq")
-                file.Bans.Add((GetAttribute(location, "rsc"), GetAttribute(only, "value")));
+                file.BanConstraints.Add((GetAttribute(location, "rsc"), GetAttribute(only, "value")));
     }
 
-    private ForeignSetting ReadSetting(XElement pair, string prefix)
+    private SourceSetting ReadSetting(XElement pair, string prefix)
     {
         var source = ResolveIdRef(pair);
         var name = prefix + (pair.Attribute("name")?.Value ?? GetAttribute(source, "name"));
-        return new ForeignSetting(CreateOrigin(pair, name), name, GetAttribute(source, "value"));
+        return new SourceSetting(CreateOrigin(pair, name), name, GetAttribute(source, "value"));
     }
 
     private XElement ResolveIdRef(XElement element)
@@ -171,9 +171,9 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         ? _elementsById.GetValueOrDefault(name.Value)
         : null;
 
-    private void ReportError(XElement element, string text) => notes.Add(ImportNote.At(CreateOrigin(element, ""), NoteKind.Mistake, text));
+    private void ReportError(XElement element, string text) => notes.Add(ImportNote.At(CreateOrigin(element, ""), ImportNoteSeverity.Mistake, text));
 
-    private OriginalLine CreateOrigin(XElement element, string displayText) => new(file.Name, ((IXmlLineInfo)element).LineNumber, displayText);
+    private ImportSourceLine CreateOrigin(XElement element, string displayText) => new(file.Name, ((IXmlLineInfo)element).LineNumber, displayText);
 
     private static string GetAttribute(XElement element, string attribute) => element.Attribute(attribute)?.Value ?? "";
 }

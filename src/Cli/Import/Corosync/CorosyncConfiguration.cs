@@ -3,14 +3,14 @@ namespace Membership.Cli.Import.Corosync;
 /// <summary>A parsed corosync.conf, optionally with the Pacemaker configuration of the same cluster.</summary>
 /// <param name="Name">The path of the corosync.conf file.</param>
 /// <param name="Root">The root section, which contains the whole file.</param>
-internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) : IForeignConfiguration
+internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) : IImportableConfiguration
 {
     /// <summary>The Pacemaker configuration from which fence devices are imported, or null if none was specified.</summary>
     public PacemakerFile? Pacemaker { get; init; }
 
     public IReadOnlyList<string> HostNames => CorosyncImport.FindHostNames(Root);
 
-    public IEnumerable<string> Agents => Pacemaker?.Devices.Select(static device => device.Type) ?? [];
+    public IEnumerable<string> Agents => Pacemaker?.FenceDevices.Select(static device => device.Type) ?? [];
 
     public bool HasExplicitAddresses => true;
 

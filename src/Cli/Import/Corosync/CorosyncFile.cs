@@ -54,12 +54,12 @@ internal static class CorosyncFile
         {
             var line = lines[index].Trim();
             if (lines[index].Length > LineLengthMax)
-                notes.Add(new ImportNote(index + 1, NoteKind.Mistake, $"the line is longer than {LineLengthMax} characters, so corosync truncates it"));
+                notes.Add(new ImportNote(index + 1, ImportNoteSeverity.Mistake, $"the line is longer than {LineLengthMax} characters, so corosync truncates it"));
             else if (line.Length > 0 && line[0] != '#')
                 ReadLine(line, index + 1, openSections, notes);
         }
         if (openSections.Count > 1 && notes.Count < MaxErrors)
-            notes.Add(new ImportNote(openSections.Peek().Line, NoteKind.Mistake, $"section {openSections.Peek().Path} is never closed"));
+            notes.Add(new ImportNote(openSections.Peek().Line, ImportNoteSeverity.Mistake, $"section {openSections.Peek().Path} is never closed"));
         return root;
     }
 
@@ -70,14 +70,14 @@ internal static class CorosyncFile
         if (line == "}")
         {
             if (openSections.Count == 1)
-                notes.Add(new ImportNote(number, NoteKind.Mistake, "the line closes a section, but no section is open"));
+                notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line closes a section, but no section is open"));
             else
                 openSections.Pop();
         }
         else if (brace >= 0)
             OpenSection(line[..brace].Trim(), line[(brace + 1)..].Trim(), number, openSections, notes);
         else if (colon <= 0)
-            notes.Add(new ImportNote(number, NoteKind.Mistake, "the line is not a section header, a \"key: value\" entry or a comment"));
+            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line is not a section header, a \"key: value\" entry or a comment"));
         else
             openSections.Peek().Entries.Add(new CorosyncEntry(number, line[..colon].Trim(), line[(colon + 1)..].Trim()));
     }
@@ -85,12 +85,12 @@ internal static class CorosyncFile
     private static void OpenSection(string name, string rest, int number, Stack<CorosyncSection> openSections, List<ImportNote> notes)
     {
         if (name.Length == 0)
-            notes.Add(new ImportNote(number, NoteKind.Mistake, "the line opens a section without a name"));
+            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line opens a section without a name"));
         if (rest.Length > 0)
-            notes.Add(new ImportNote(number, NoteKind.Mistake, "the line has text after {; corosync requires that text to be on a separate line"));
+            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line has text after {; corosync requires that text to be on a separate line"));
         if (openSections.Count > DepthMax)
         {
-            notes.Add(new ImportNote(number, NoteKind.Mistake, $"the section is nested {openSections.Count} levels deep, but the maximum is {DepthMax}"));
+            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, $"the section is nested {openSections.Count} levels deep, but the maximum is {DepthMax}"));
             return;
         }
         var parent = openSections.Peek();

@@ -23,7 +23,7 @@ internal sealed partial class CorosyncImport
         var interfaces = new Dictionary<int, CorosyncSection>();
         foreach (var section in _root.DescendantsAndSelf().Where(static section => section.Path == "totem.interface"))
         {
-            var entry = Take(section, "linknumber") ?? Take(section, "ringnumber");
+            var entry = ConsumeEntry(section, "linknumber") ?? ConsumeEntry(section, "ringnumber");
             var number = (int)ParseNumber(entry, "totem.interface.linknumber", 0, LinksMax - 1, interfaces.Count);
             if (!interfaces.TryAdd(number, section))
                 ReportError(section.Line, $"totem.interface: link {number} already has a section in line {interfaces[number].Line}");
@@ -33,7 +33,7 @@ internal sealed partial class CorosyncImport
 
     private List<ImportedNode> ReadNodes(Dictionary<int, CorosyncSection> interfaces, out IReadOnlyList<int> links)
     {
-        var ports = interfaces.Values.ToDictionary(static section => section, section => Take(section, "mcastport"));
+        var ports = interfaces.Values.ToDictionary(static section => section, section => ConsumeEntry(section, "mcastport"));
         int Port(int link) => interfaces.TryGetValue(link, out var section) && ports[section] is { } entry
             ? (int)ParseNumber(entry, "totem.interface.mcastport", 1, ushort.MaxValue, PortDefault + link)
             : PortDefault + link;
@@ -62,7 +62,7 @@ internal sealed partial class CorosyncImport
         foreach (var section in _root.DescendantsAndSelf())
         {
             if (section.Path == "totem.interface") links.Add([]);
-            else if (section.Path == "totem.interface.member" && links.Count > 0 && Take(section, "memberaddr") is { } entry) links[^1].Add(entry);
+            else if (section.Path == "totem.interface.member" && links.Count > 0 && ConsumeEntry(section, "memberaddr") is { } entry) links[^1].Add(entry);
         }
         links.RemoveAll(static link => link.Count == 0);
         return links;
@@ -77,7 +77,7 @@ internal sealed partial class CorosyncImport
             ReportError(duplicate.Last().Line, $"totem.interface.member.memberaddr: {duplicate.Key} is listed twice");
         if (members[0].Count > NodesMax)
             ReportError(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, but the maximum is {NodesMax}");
-        var votes = (ulong)ParseNumber(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
+        var votes = (ulong)ParseNumber(ConsumeEntry("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
         ReportActionNeeded(members[0][0].Line, $"totem.interface.member: the nodes have no names, so they are named n1 to n{members[0].Count} in the order listed");
         return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => ReadAddress(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes) { HasGeneratedName = true })];
     }
@@ -88,7 +88,7 @@ internal sealed partial class CorosyncImport
         links = [.. Enumerable.Range(0, _options.Nodes.Count == 0 ? 0 : _options.Nodes[0].Links.Count)];
         if (_options.Nodes.Count == 0)
             ReportError(0, "the file has no nodelist; specify the nodes with --nodes n1=10.0.0.1,n2=10.0.0.2");
-        var votes = (ulong)ParseNumber(Take("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
+        var votes = (ulong)ParseNumber(ConsumeEntry("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
         var nodes = new List<ImportedNode>();
         foreach (var node in _options.Nodes)
             nodes.Add(new ImportedNode(nodes.Count + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], votes));
@@ -101,7 +101,7 @@ internal sealed partial class CorosyncImport
     {
         var addresses = new Dictionary<int, CorosyncEntry>();
         foreach (var key in section.Entries.Select(static entry => entry.Key).Distinct().ToList())
-            if (ParseLinkNumber(key) is { } link && Take(section, key) is { } entry)
+            if (ParseLinkNumber(key) is { } link && ConsumeEntry(section, key) is { } entry)
                 addresses[link] = entry;
         return new NodeDraft(section, addresses);
     }
@@ -125,7 +125,7 @@ internal sealed partial class CorosyncImport
 
     private List<int> AssignNodeIds(List<NodeDraft> drafts)
     {
-        var entries = drafts.ConvertAll(draft => Take(draft.Section, "nodeid"));
+        var entries = drafts.ConvertAll(draft => ConsumeEntry(draft.Section, "nodeid"));
         var ids = entries.ConvertAll(static entry =>
             entry is not null && long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id is >= 1 and <= IdMax ? (int)id : 0);
         var taken = new HashSet<int>();
@@ -147,7 +147,7 @@ internal sealed partial class CorosyncImport
 
     private ImportedNode ReadNode(NodeDraft draft, int id, List<int> links, Func<int, int> port)
     {
-        var votes = (ulong)ParseNumber(Take(draft.Section, "quorum_votes"), "nodelist.node.quorum_votes", 0, VotesMax, 1);
+        var votes = (ulong)ParseNumber(ConsumeEntry(draft.Section, "quorum_votes"), "nodelist.node.quorum_votes", 0, VotesMax, 1);
         var addresses = new List<IPEndPoint>();
         foreach (var link in links)
             if (ReadAddress(draft.Addresses[link]) is { } address)
@@ -162,11 +162,11 @@ internal sealed partial class CorosyncImport
 
     private string ReadNodeName(NodeDraft draft, int id)
     {
-        var name = Take(draft.Section, "name");
-        if (name is not null && IsName(name.Value))
+        var name = ConsumeEntry(draft.Section, "name");
+        if (name is not null && IsValidName(name.Value))
             return name.Value;
         var first = draft.Addresses.OrderBy(static address => address.Key).Select(static address => address.Value.Value).FirstOrDefault();
-        var fallbackName = first is not null && ForeignAddress.Parse(first) is null && IsName(first) ? first : $"n{id}";
+        var fallbackName = first is not null && ImportedAddressParser.Parse(first) is null && IsValidName(first) ? first : $"n{id}";
         ReportFallback(name, name?.Line ?? draft.Section.Line, $"nodelist.node.name: {(name is null ? "missing" : $"{QuoteValue(name)} is not a valid name (1 to 63 letters, digits, . _ -)")}; the node is named {fallbackName}");
         return fallbackName;
     }
@@ -174,7 +174,7 @@ internal sealed partial class CorosyncImport
     private IPAddress? ReadAddress(CorosyncEntry entry)
     {
         var path = entry.Key == "memberaddr" ? $"totem.interface.member.{entry.Key}" : $"nodelist.node.{entry.Key}";
-        var address = ForeignAddress.Parse(entry.Value) ?? SelectResolvedAddress(entry, path);
+        var address = ImportedAddressParser.Parse(entry.Value) ?? SelectResolvedAddress(entry, path);
         if (address is null)
             return null;
         if (NodeAddress.CheckNodeAddress(address) is { } why)
@@ -209,7 +209,7 @@ internal sealed partial class CorosyncImport
     {
         get
         {
-            _ipVersion ??= Take("totem", "ip_version")?.Value ?? (_root.DescendantsAndSelf().Any(static section => section.Path == "totem" && section.Entries.Exists(static entry => entry is { Key: "transport", Value: "udp" })) ? "ipv4" : "ipv6-4");
+            _ipVersion ??= ConsumeEntry("totem", "ip_version")?.Value ?? (_root.DescendantsAndSelf().Any(static section => section.Path == "totem" && section.Entries.Exists(static entry => entry is { Key: "transport", Value: "udp" })) ? "ipv4" : "ipv6-4");
             return _ipVersion.StartsWith("ipv6", StringComparison.Ordinal) ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         }
     }

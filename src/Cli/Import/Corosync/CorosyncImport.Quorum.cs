@@ -5,12 +5,12 @@ namespace Membership.Cli.Import.Corosync;
 /// <content>Imports the quorum settings. Conflicting settings, which corosync rejects or resolves silently, are resolved here and reported in a note.</content>
 internal sealed partial class CorosyncImport
 {
-    private const int WindowMinMs = 100;
-    private const int WindowMaxMs = 3_600_000;
+    private const int LastManStandingWindowMinMs = 100;
+    private const int LastManStandingWindowMaxMs = 3_600_000;
 
     private List<(string Key, string Value)> ReadQuorum(List<ImportedNode> nodes)
     {
-        if (Take("quorum", "provider") is { } provider && provider.Value != "corosync_votequorum")
+        if (ConsumeEntry("quorum", "provider") is { } provider && provider.Value != "corosync_votequorum")
             ReportInformation(provider.Line, "quorum.provider: vote-based quorum is always enabled");
         var totalVotes = nodes.Aggregate(0UL, static (all, node) => all + node.Votes);
         var witness = ReadWitness(nodes, totalVotes);
@@ -20,7 +20,7 @@ internal sealed partial class CorosyncImport
         var isLastManStanding = ReadLastManStanding(hasWitness, isTwoNode, out var window);
 
         var quorum = new List<(string Key, string Value)> { ("mode", isTwoNode ? "two-node" : isLastManStanding ? "last-man-standing" : "majority") };
-        if (Take("quorum", "wait_for_all") is { } waitForAll)
+        if (ConsumeEntry("quorum", "wait_for_all") is { } waitForAll)
             quorum.Add(("wait_for_all", ParseNumber(waitForAll, "quorum.wait_for_all", 0, 1, 0) == 1 ? "true" : "false"));
         if (window is not null)
             quorum.Add(("last_man_standing_window", window));
@@ -32,7 +32,7 @@ internal sealed partial class CorosyncImport
             quorum.Add(("allow_downscale", "true"));
         if (ReadExpectedVotes(totalVotes, conflictingFeature) is { } expected)
             quorum.Add(("expected_votes", expected.ToString(CultureInfo.InvariantCulture)));
-        if (downscale && Take("quorum", "expected_votes_tracking") is { } tracking)
+        if (downscale && ConsumeEntry("quorum", "expected_votes_tracking") is { } tracking)
             ReportInformation(tracking.Line, "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
         else if (!downscale && ReadFlag("expected_votes_tracking", hasWitness ? null : conflictingFeature))
             quorum.Add(("expected_votes_tracking", "true"));
@@ -43,7 +43,7 @@ internal sealed partial class CorosyncImport
 
     private bool ReadTwoNode(List<ImportedNode> nodes, bool hasOtherTieBreaker)
     {
-        if (Take("quorum", "two_node") is not { } entry || ParseNumber(entry, "quorum.two_node", 0, 1, 0) == 0)
+        if (ConsumeEntry("quorum", "two_node") is not { } entry || ParseNumber(entry, "quorum.two_node", 0, 1, 0) == 0)
             return false;
         if (hasOtherTieBreaker)
             ReportInformation(entry.Line, "quorum.two_node: ignored, as in corosync, because auto_tie_breaker or the quorum device resolves an even split");
@@ -58,7 +58,7 @@ internal sealed partial class CorosyncImport
 
     private bool ReadLastManStanding(bool hasWitness, bool isTwoNode, out string? window)
     {
-        var (entry, length) = (Take("quorum", "last_man_standing"), Take("quorum", "last_man_standing_window"));
+        var (entry, length) = (ConsumeEntry("quorum", "last_man_standing"), ConsumeEntry("quorum", "last_man_standing_window"));
         var isOn = entry is not null && ParseNumber(entry, "quorum.last_man_standing", 0, 1, 0) == 1;
         window = null;
         if (isOn && (hasWitness || isTwoNode))
@@ -70,7 +70,7 @@ internal sealed partial class CorosyncImport
             return isOn;
         var requested = ParseNumber(length, "quorum.last_man_standing_window", 1, int.MaxValue, 10_000);
         if (isOn)
-            window = $"{Math.Clamp(requested, WindowMinMs, WindowMaxMs)}ms";
+            window = $"{Math.Clamp(requested, LastManStandingWindowMinMs, LastManStandingWindowMaxMs)}ms";
         else
             ReportInformation(length.Line, "quorum.last_man_standing_window: ignored because last_man_standing is off");
         return isOn;
@@ -78,7 +78,7 @@ internal sealed partial class CorosyncImport
 
     private bool ReadFlag(string key, string? conflictingFeature)
     {
-        if (Take("quorum", key) is not { } entry || ParseNumber(entry, $"quorum.{key}", 0, 1, 0) == 0)
+        if (ConsumeEntry("quorum", key) is not { } entry || ParseNumber(entry, $"quorum.{key}", 0, 1, 0) == 0)
             return false;
         if (conflictingFeature is null)
             return true;
@@ -88,7 +88,7 @@ internal sealed partial class CorosyncImport
 
     private string? ReadTieBreaker(List<ImportedNode> nodes, bool hasWitness)
     {
-        var (isOn, entry) = (IsOn("quorum", "auto_tie_breaker"), Take("quorum", "auto_tie_breaker_node"));
+        var (isOn, entry) = (IsOptionEnabled("quorum", "auto_tie_breaker"), ConsumeEntry("quorum", "auto_tie_breaker_node"));
         if (isOn && !hasWitness)
             return TranslateTieBreaker(nodes, entry, "quorum.auto_tie_breaker_node");
         if (isOn)
@@ -119,7 +119,7 @@ internal sealed partial class CorosyncImport
 
     private ulong? ReadExpectedVotes(ulong totalVotes, string? conflictingFeature)
     {
-        if (Take("quorum", "expected_votes") is not { } entry)
+        if (ConsumeEntry("quorum", "expected_votes") is not { } entry)
             return null;
         var expected = (ulong)ParseNumber(entry, "quorum.expected_votes", 1, VotesMax * NodesMax, 1);
         if (expected == totalVotes && conflictingFeature is null)

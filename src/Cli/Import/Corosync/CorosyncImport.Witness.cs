@@ -15,7 +15,7 @@ internal sealed partial class CorosyncImport
     // Returns the witness section as one line of YAML, or null if there is no quorum device that can be translated.
     private string? ReadWitness(List<ImportedNode> nodes, ulong totalVotes)
     {
-        if (Take("quorum.device", "model") is not { } model)
+        if (ConsumeEntry("quorum.device", "model") is not { } model)
             return null;
         if (model.Value != "net")
         {
@@ -27,14 +27,14 @@ internal sealed partial class CorosyncImport
             ReportInformation(model.Line, $"quorum.device: not imported, because the nodes have {totalVotes} votes in total, so there is no tie for a witness to break");
             return null;
         }
-        var (host, port) = (Take("quorum.device.net", "host"), Take("quorum.device.net", "port"));
+        var (host, port) = (ConsumeEntry("quorum.device.net", "host"), ConsumeEntry("quorum.device.net", "port"));
         if (host is null || host.Value.Length > HostLengthMax || !IsHostNameOrAddress(host.Value))
         {
             ReportError(host?.Line ?? model.Line, $"quorum.device.net.host is {(host is null ? "missing" : QuoteValue(host))}, but must be the host name or address of the witness");
             return null;
         }
         var number = ParseNumber(port, "quorum.device.net.port", 1, ushort.MaxValue, WitnessPort);
-        var algorithm = ReadAlgorithm();
+        var algorithm = ReadQdeviceAlgorithm();
         var items = new List<string>
         {
             $"address: \"{(host.Value.Contains(':', StringComparison.Ordinal) ? $"[{host.Value}]" : host.Value)}:{number}\"",
@@ -45,17 +45,17 @@ internal sealed partial class CorosyncImport
         items.Add("ca_file: \"ca.pem\"");
         items.Add("certificate_file: \"node.pem\"");
         items.Add("key_file: \"node.key\"");
-        AddMilliseconds(items, "timeout", Take("quorum.device", "timeout"), "quorum.device.timeout", 500, 300_000);
+        AddMilliseconds(items, "timeout", ConsumeEntry("quorum.device", "timeout"), "quorum.device.timeout", 500, 300_000);
         AddHeuristics(items);
-        if (Take("quorum.device.net", "tie_breaker") is { } tieBreaker)
+        if (ConsumeEntry("quorum.device.net", "tie_breaker") is { } tieBreaker)
             items.Add($"tie_breaker: {TranslateTieBreaker(nodes, tieBreaker, "quorum.device.net.tie_breaker")}");
         ReportActionNeeded(host.Line, "quorum.device.net.host: run the witness (membershipd --witness) on that host. It requires certificates: put ca.pem, node.pem and node.key next to the configuration file");
         return $"{{ {string.Join(", ", items)} }}";
     }
 
-    private string ReadAlgorithm()
+    private string ReadQdeviceAlgorithm()
     {
-        if (Take("quorum.device.net", "algorithm") is not { } entry)
+        if (ConsumeEntry("quorum.device.net", "algorithm") is not { } entry)
             return "ffsplit"; // The default in corosync-qdevice(8).
         if (entry.Value is "ffsplit" or "lms")
             return entry.Value;
@@ -70,7 +70,7 @@ internal sealed partial class CorosyncImport
 
     private long? ReadWitnessVotes(string algorithm, ulong totalVotes)
     {
-        if (Take("quorum.device", "votes") is not { } entry)
+        if (ConsumeEntry("quorum.device", "votes") is not { } entry)
             return null;
         var votes = ParseNumber(entry, "quorum.device.votes", 1, VotesMax, 1);
         if (algorithm == "lms" && (ulong)votes < totalVotes)
@@ -85,8 +85,8 @@ internal sealed partial class CorosyncImport
     private void AddHeuristics(List<string> items)
     {
         const string Section = "quorum.device.heuristics";
-        var mode = Take(Section, "mode");
-        var timeout = Take(Section, "timeout");
+        var mode = ConsumeEntry(Section, "mode");
+        var timeout = ConsumeEntry(Section, "timeout");
         var entries = _root.DescendantsAndSelf().Where(static section => section.Path == Section).SelectMany(static section => section.Entries)
             .Where(static entry => entry.Key.StartsWith("exec_", StringComparison.Ordinal)).ToList();
         var commands = new List<string>();
@@ -129,6 +129,6 @@ internal sealed partial class CorosyncImport
     }
 
     // Text that the system would parse as an address despite its nonstandard form, such as 010.0.0.1, is not accepted as a host name.
-    private static bool IsHostNameOrAddress(string text) => ForeignAddress.Parse(text) is not null
+    private static bool IsHostNameOrAddress(string text) => ImportedAddressParser.Parse(text) is not null
         || (!IPAddress.TryParse(text, out _) && text.Length > 0 && char.IsAsciiLetterOrDigit(text[0]) && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'));
 }

@@ -39,7 +39,7 @@ internal sealed partial class CorosyncImport
     public static IReadOnlyList<string> FindHostNames(CorosyncSection root) =>
     [
         .. root.DescendantsAndSelf().Where(static section => section.Path == NodePath).SelectMany(static section => section.Entries)
-            .Where(static entry => ParseLinkNumber(entry.Key) is not null && ForeignAddress.Parse(entry.Value) is null && IsName(entry.Value))
+            .Where(static entry => ParseLinkNumber(entry.Key) is not null && ImportedAddressParser.Parse(entry.Value) is null && IsValidName(entry.Value))
             .Select(static entry => entry.Value).Distinct(StringComparer.Ordinal),
     ];
 
@@ -52,14 +52,14 @@ internal sealed partial class CorosyncImport
         var (token, consensus) = ReadTiming(nodes.Count);
         var configuration = new ImportedConfiguration
         {
-            Cluster = ReadClusterName(),
-            Source = "a corosync.conf",
+            ClusterName = ReadClusterName(),
+            SourceDescription = "a corosync.conf",
             NewKeyReason = "corosync keys are not compatible",
-            TokenMs = token,
-            ConsensusMs = consensus,
+            TokenTimeoutMs = token,
+            ConsensusTimeoutMs = consensus,
             LinkPolicy = ReadLinkPolicy(),
-            LinkPriorities = ReadPriorities(interfaces, links),
-            Quorum = ReadQuorum(nodes),
+            LinkPriorities = ReadLinkPriorities(interfaces, links),
+            QuorumSettings = ReadQuorum(nodes),
             Nodes = nodes,
         };
         ReportUnusedEntries();
@@ -69,10 +69,10 @@ internal sealed partial class CorosyncImport
     private string ReadClusterName()
     {
         const string Fallback = "cluster";
-        var entry = Take("totem", "cluster_name");
+        var entry = ConsumeEntry("totem", "cluster_name");
         if (_options.Cluster is { } chosen)
             return chosen;
-        if (entry is not null && IsName(entry.Value))
+        if (entry is not null && IsValidName(entry.Value))
             return entry.Value;
         var problem = entry is null ? "missing" : $"{QuoteValue(entry)} is not a valid name (1 to 63 letters, digits, . _ -)";
         ReportFallback(entry, entry?.Line ?? 0, $"totem.cluster_name: {problem}; the cluster is named \"{Fallback}\" (choose with --cluster NAME)");
@@ -82,18 +82,18 @@ internal sealed partial class CorosyncImport
     // Corosync adds token_coefficient for each nodelist entry beyond two. The import does the same, so that migration does not make failure detection more aggressive.
     private (long? Token, long? Consensus) ReadTiming(int nodes)
     {
-        var (token, coefficient, consensus) = (Take("totem", "token"), Take("totem", "token_coefficient"), Take("totem", "consensus"));
+        var (token, coefficient, consensus) = (ConsumeEntry("totem", "token"), ConsumeEntry("totem", "token_coefficient"), ConsumeEntry("totem", "consensus"));
         if (token is null && coefficient is null && consensus is null)
             return (null, null);
         var errorsBefore = _notes.Count(static note => note.IsError);
-        var perNode = ParseNumber(coefficient, "totem.token_coefficient", 0, ConfigurationLimits.TokenMaxMs, TokenCoefficientMs);
+        var perNode = ParseNumber(coefficient, "totem.token_coefficient", 0, ConfigurationLimits.TokenTimeoutMaxMs, TokenCoefficientMs);
         var configured = ParseNumber(token, "totem.token", 1, int.MaxValue, TokenDefaultMs);
         if (_notes.Count(static note => note.IsError) > errorsBefore)
             return (null, null); // The timeouts cannot be derived from an invalid value.
         var beyondTwo = _root.DescendantsAndSelf().Any(static section => section.Path == NodePath) ? Math.Max(0, nodes - 2) : 0;
-        var effective = Math.Clamp(configured + (beyondTwo * perNode), ConfigurationLimits.TokenMinMs, ConfigurationLimits.TokenMaxMs);
+        var effective = Math.Clamp(configured + (beyondTwo * perNode), ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
         ReportInformation((token ?? coefficient ?? consensus)!.Line, // At least one of the three entries exists.
-            $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ConfigurationLimits.TokenMinMs}ms to {ConfigurationLimits.TokenMaxMs}ms); timing: lan would detect failures sooner");
+            $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ConfigurationLimits.TokenTimeoutMinMs}ms to {ConfigurationLimits.TokenTimeoutMaxMs}ms); timing: lan would detect failures sooner");
         if (consensus is null)
             return (effective, null);
         var requested = ParseNumber(consensus, "totem.consensus", 1, int.MaxValue, effective * 6 / 5);
@@ -106,8 +106,8 @@ internal sealed partial class CorosyncImport
 
     private string? ReadLinkPolicy()
     {
-        var legacyMode = Take("totem", "rrp_mode");   // The name of link_mode in corosync 1 and 2.
-        if ((Take("totem", "link_mode") ?? legacyMode) is not { } mode || (mode == legacyMode && mode.Value == "none"))
+        var legacyMode = ConsumeEntry("totem", "rrp_mode");   // The name of link_mode in corosync 1 and 2.
+        if ((ConsumeEntry("totem", "link_mode") ?? legacyMode) is not { } mode || (mode == legacyMode && mode.Value == "none"))
             return null;
         if (mode.Value is "passive" or "active")
             return mode.Value;
@@ -117,9 +117,9 @@ internal sealed partial class CorosyncImport
         return null;
     }
 
-    private List<int> ReadPriorities(Dictionary<int, CorosyncSection> interfaces, IReadOnlyList<int> links)
+    private List<int> ReadLinkPriorities(Dictionary<int, CorosyncSection> interfaces, IReadOnlyList<int> links)
     {
-        var entries = links.Select(link => interfaces.TryGetValue(link, out var section) ? Take(section, "knet_link_priority") : null).ToList();
+        var entries = links.Select(link => interfaces.TryGetValue(link, out var section) ? ConsumeEntry(section, "knet_link_priority") : null).ToList();
         return entries.TrueForAll(static entry => entry is null)
             ? []
             : [.. entries.Select(entry => (int)Math.Max(1, ParseNumber(entry, "totem.interface.knet_link_priority", 0, PriorityMax, 1)))]; // corosync.conf(5): 0 is treated as 1
@@ -132,16 +132,16 @@ internal sealed partial class CorosyncImport
             foreach (var entry in section.Entries.Where(static entry => !entry.IsUsed))
             {
                 var path = section.Path.Length == 0 ? entry.Key : $"{section.Path}.{entry.Key}";
-                ReportInformation(entry.Line, $"{path}: {CorosyncKeys.ExplainUnusedKey(path)}");
+                ReportInformation(entry.Line, $"{path}: {UnsupportedCorosyncKeys.ExplainUnusedKey(path)}");
             }
     }
 
     // Marks all entries with this key as used and returns the last one, which is the one that corosync applies.
-    private CorosyncEntry? Take(string section, string key) => TakeLast(_root.DescendantsAndSelf().Where(each => each.Path == section), key);
+    private CorosyncEntry? ConsumeEntry(string section, string key) => ConsumeLastEntry(_root.DescendantsAndSelf().Where(each => each.Path == section), key);
 
-    private CorosyncEntry? Take(CorosyncSection section, string key) => TakeLast([section], key);
+    private CorosyncEntry? ConsumeEntry(CorosyncSection section, string key) => ConsumeLastEntry([section], key);
 
-    private CorosyncEntry? TakeLast(IEnumerable<CorosyncSection> sections, string key)
+    private CorosyncEntry? ConsumeLastEntry(IEnumerable<CorosyncSection> sections, string key)
     {
         CorosyncEntry? last = null;
         foreach (var entry in sections.SelectMany(static section => section.Entries).Where(entry => entry.Key == key).OrderBy(static entry => entry.Line))
@@ -154,7 +154,7 @@ internal sealed partial class CorosyncImport
         return last;
     }
 
-    private bool IsOn(string section, string key) => Take(section, key) is { } entry && ParseNumber(entry, $"{section}.{key}", 0, 1, 0) == 1;
+    private bool IsOptionEnabled(string section, string key) => ConsumeEntry(section, key) is { } entry && ParseNumber(entry, $"{section}.{key}", 0, 1, 0) == 1;
 
     private long ParseNumber(CorosyncEntry? entry, string path, long minimum, long maximum, long fallback)
     {
@@ -167,19 +167,19 @@ internal sealed partial class CorosyncImport
     }
 
     // Reports that a fallback name is used. A value with a trailing comment is an error instead: corosync treats the comment as part of the value, which the author did not intend.
-    private void ReportFallback(CorosyncEntry? entry, int line, string text) => _notes.Add(new ImportNote(line, entry is not null && HasComment(entry) ? NoteKind.Mistake : NoteKind.Information, text));
+    private void ReportFallback(CorosyncEntry? entry, int line, string text) => _notes.Add(new ImportNote(line, entry is not null && HasComment(entry) ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Information, text));
 
     private static bool HasComment(CorosyncEntry entry) => entry.Value.Contains('#', StringComparison.Ordinal);
 
     private static string QuoteValue(CorosyncEntry entry) => HasComment(entry) ? $"\"{entry.Value}\" (corosync does not support comments after a value)" : $"\"{entry.Value}\"";
 
-    private static bool IsName(string text) => ConfigInitCommand.IsValidName(text);
+    private static bool IsValidName(string text) => ConfigInitCommand.IsValidName(text);
 
-    private void ReportInformation(int line, string text) => _notes.Add(new ImportNote(line, NoteKind.Information, text));
+    private void ReportInformation(int line, string text) => _notes.Add(new ImportNote(line, ImportNoteSeverity.Information, text));
 
-    private void ReportActionNeeded(int line, string text) => _notes.Add(new ImportNote(line, NoteKind.Decision, text));
+    private void ReportActionNeeded(int line, string text) => _notes.Add(new ImportNote(line, ImportNoteSeverity.Decision, text));
 
-    private void ReportDifference(int line, string text) => _notes.Add(new ImportNote(line, NoteKind.Difference, text));
+    private void ReportDifference(int line, string text) => _notes.Add(new ImportNote(line, ImportNoteSeverity.Difference, text));
 
-    private void ReportError(int line, string text) => _notes.Add(new ImportNote(line, NoteKind.Mistake, text));
+    private void ReportError(int line, string text) => _notes.Add(new ImportNote(line, ImportNoteSeverity.Mistake, text));
 }

@@ -8,21 +8,21 @@ internal static class PacemakerSkippedItems
         ["dc-version", "cluster-infrastructure", "cluster-name", "last-lrm-refresh", "have-watchdog", "expected-quorum-votes"];
 
     /// <summary>Adds a note for each resource, constraint, node attribute and unused property.</summary>
-    public static void Report(PacemakerFile file, ForeignSettings properties, PacemakerNodeMatcher names, List<ImportNote> notes)
+    public static void Report(PacemakerFile file, SourceSettings properties, PacemakerNodeMatcher names, List<ImportNote> notes)
     {
         foreach (var item in file.UnsupportedItems)
-            notes.Add(ImportNote.At(item.Origin, NoteKind.Decision, $"{item.Origin.Text}: not imported; {GetMigrationHint(item.Agent)}"));
+            notes.Add(ImportNote.At(item.Origin, ImportNoteSeverity.Decision, $"{item.Origin.Text}: not imported; {GetMigrationHint(item.Agent)}"));
         foreach (var property in properties.Unused)
             notes.Add(InternalProperties.Contains(property.Name)
-                ? ImportNote.At(property.Origin, NoteKind.Information,
+                ? ImportNote.At(property.Origin, ImportNoteSeverity.Information,
                     $"property {property.Name}: not imported; Pacemaker sets it for its own use")
-                : ImportNote.At(property.Origin, NoteKind.Decision, $"property {property.Name}: not imported; {GetMigrationHint("")}"));
+                : ImportNote.At(property.Origin, ImportNoteSeverity.Decision, $"property {property.Name}: not imported; {GetMigrationHint("")}"));
         foreach (var node in file.Nodes)
             if (names.Find(node.Name) is null)
-                notes.Add(ImportNote.At(node.Origin, NoteKind.Decision,
+                notes.Add(ImportNote.At(node.Origin, ImportNoteSeverity.Decision,
                     $"{node.Origin.Text}: not imported; corosync.conf has no such node"));
             else if (node.Attributes.Count > 0)
-                notes.Add(ImportNote.At(node.Origin, NoteKind.Decision,
+                notes.Add(ImportNote.At(node.Origin, ImportNoteSeverity.Decision,
                     $"{node.Origin.Text}: the node's attributes are not "
                         + $"imported: {string.Join(", ", node.Attributes.Select(static each => each.Name))}"));
     }

@@ -46,16 +46,16 @@ internal static class HeartbeatDirectives
             or "cluster";
 
     /// <summary>Returns the severity of the note for a directive that is not imported.</summary>
-    public static NoteKind GetNoteKind(string word) => word switch
+    public static ImportNoteSeverity GetNoteKind(string word) => word switch
     {
-        "udpport" or "env" or "quorum_server" => NoteKind.Decision,
-        "watchdog" or "failfast" => NoteKind.Difference,
-        _ => NoteKind.Information,
+        "udpport" or "env" or "quorum_server" => ImportNoteSeverity.Decision,
+        "watchdog" or "failfast" => ImportNoteSeverity.Difference,
+        _ => ImportNoteSeverity.Information,
     };
 
     /// <summary>Returns the known directive that a word stands for, allowing for one typo. Returns null if no directive is similar.</summary>
     /// <remarks>Heartbeat rejects typos, but configurations copied from web pages often contain them and the intent is obvious.</remarks>
-    public static string? FindIntended(string word)
+    public static string? FindClosestDirective(string word)
     {
         var normalized = word.ToLowerInvariant().Replace('-', '_').TrimEnd(';');
         return All.FirstOrDefault(known => known == normalized) ?? (normalized.Length < 5 ? null : All.FirstOrDefault(known => IsOneEditAway(normalized, known)));

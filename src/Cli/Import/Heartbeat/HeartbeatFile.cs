@@ -1,7 +1,7 @@
 namespace Membership.Cli.Import.Heartbeat;
 
 /// <summary>A non-empty line of a heartbeat file, split into its first word and the arguments that follow it.</summary>
-internal sealed record HeartbeatLine(OriginalLine Origin, string Keyword, IReadOnlyList<string> Arguments)
+internal sealed record HeartbeatLine(ImportSourceLine Origin, string Keyword, IReadOnlyList<string> Arguments)
 {
     /// <summary>The first argument, or null if the line has no arguments.</summary>
     public string? FirstArgument => Arguments is [var first, ..] ? first : null;
@@ -17,10 +17,10 @@ internal static class HeartbeatFile
     public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, WhitespaceAndCommas, allowsContinuation: false).Select(PreserveStonithCommas).Select(RemoveSeparator).Select(RedactSecrets)];
 
     /// <summary>Parses haresources, in which a trailing backslash continues a line.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadGroups(string file, byte[] bytes) => Read(file, bytes, Whitespace, allowsContinuation: true);
+    public static IReadOnlyList<HeartbeatLine> ReadHaresources(string file, byte[] bytes) => Read(file, bytes, Whitespace, allowsContinuation: true);
 
     /// <summary>Parses authkeys. The key is removed from each line's display text, so that it never appears in notes.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadKeys(string file, byte[] bytes) =>
+    public static IReadOnlyList<HeartbeatLine> ReadAuthkeys(string file, byte[] bytes) =>
     [
         .. Read(file, bytes, Whitespace, allowsContinuation: false).Select(static line => line with { Origin = line.Origin with { Text = $"{line.Keyword} {line.FirstArgument}".TrimEnd() } }),
     ];
@@ -36,7 +36,7 @@ internal static class HeartbeatFile
                 text = text[..^1] + (++index < texts.Length ? " " + StripComment(texts[index]) : "");
             var words = text.Split(separators, StringSplitOptions.RemoveEmptyEntries);
             if (words.Length > 0)
-                lines.Add(new HeartbeatLine(new OriginalLine(file, number, string.Join(' ', text.Split(Whitespace, StringSplitOptions.RemoveEmptyEntries))), words[0], words[1..]));
+                lines.Add(new HeartbeatLine(new ImportSourceLine(file, number, string.Join(' ', text.Split(Whitespace, StringSplitOptions.RemoveEmptyEntries))), words[0], words[1..]));
         }
         return lines;
     }
@@ -53,12 +53,12 @@ internal static class HeartbeatFile
 
     /// <summary>Splits a <c>stonith_host</c> line on whitespace only, because a password or a host list may contain commas.</summary>
     private static HeartbeatLine PreserveStonithCommas(HeartbeatLine line) =>
-        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Keyword && HeartbeatDirectives.FindIntended(word) == "stonith_host"
+        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Keyword && HeartbeatDirectives.FindClosestDirective(word) == "stonith_host"
             ? line with { Arguments = rest }
             : line;
 
     /// <summary>Removes the values from the display text of <c>stonith_host</c> and <c>env</c> lines, because they may be secrets.</summary>
-    private static HeartbeatLine RedactSecrets(HeartbeatLine line) => (HeartbeatDirectives.FindIntended(line.Keyword), line.Arguments) switch
+    private static HeartbeatLine RedactSecrets(HeartbeatLine line) => (HeartbeatDirectives.FindClosestDirective(line.Keyword), line.Arguments) switch
     {
         ("stonith_host", [var user, var type, _, ..]) =>
             line with { Origin = line.Origin with { Text = $"{line.Keyword} {user} {type} ..." } },

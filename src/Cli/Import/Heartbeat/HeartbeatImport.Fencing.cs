@@ -22,7 +22,7 @@ internal sealed partial class HeartbeatImport
     }
 
     // The file named by a stonith directive defines one device per line.
-    private void ReadDeviceFile(FenceDeviceBuilder builder, List<ImportedNode> nodes, OriginalLine origin, string type, string file)
+    private void ReadDeviceFile(FenceDeviceBuilder builder, List<ImportedNode> nodes, ImportSourceLine origin, string type, string file)
     {
         List<string> lines = !StonithPlugins.HasReplacement(type) ? [""] : [.. (_options.Machine.ReadText(file) ?? "").Split('\n').Select(static line => line.Trim()).Where(static line => line.Length > 0 && line[0] != '#')];
         if (lines.Count == 0)
@@ -31,19 +31,19 @@ internal sealed partial class HeartbeatImport
             AddDevice(builder, nodes, origin, "*", type, line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
     }
 
-    private void AddDevice(FenceDeviceBuilder builder, List<ImportedNode> nodes, OriginalLine origin, string executorNode, string type, IReadOnlyList<string> values)
+    private void AddDevice(FenceDeviceBuilder builder, List<ImportedNode> nodes, ImportSourceLine origin, string executorNode, string type, IReadOnlyList<string> values)
     {
-        void Report(NoteKind kind, string text) => _notes.Add(ImportNote.At(origin, kind, $"stonith {type}: {text}"));
+        void Report(ImportNoteSeverity kind, string text) => _notes.Add(ImportNote.At(origin, kind, $"stonith {type}: {text}"));
 
         if (StonithPlugins.DescribeNonPowerBehavior(type) is { } instead)
-            Report(NoteKind.Difference, $"{instead}; {NoFencingWarning}");
+            Report(ImportNoteSeverity.Difference, $"{instead}; {NoFencingWarning}");
         else if (!StonithPlugins.HasReplacement(type) || StonithPlugins.FindAgent(type) is not { } agent)
-            Report(NoteKind.Decision, "no fence agent is known for this plug-in; "
+            Report(ImportNoteSeverity.Decision, "no fence agent is known for this plug-in; "
                 + $"find a suitable one in Debian's fence-agents package and add a fence: entry to each node. Without fencing, {NoFencingWarning}");
         else if (executorNode != "*" && !nodes.Exists(node => IsSameHost(node.Name, executorNode)))
-            Report(NoteKind.Decision, $"not imported, because heartbeat used it only on {executorNode}, which is not a node in ha.cf");
+            Report(ImportNoteSeverity.Decision, $"not imported, because heartbeat used it only on {executorNode}, which is not a node in ha.cf");
         else if (values is [var first, ..] && first.Contains('=', StringComparison.Ordinal))
-            Report(NoteKind.Mistake, "put the values of each device on one line, without parameter names, in the order shown by stonith -n");
+            Report(ImportNoteSeverity.Mistake, "put the values of each device on one line, without parameter names, in the order shown by stonith -n");
         else
             AssignToNodes(builder, nodes, new FenceDeviceReader(origin, type, StonithPlugins.NamePositionalValues(origin, type, values), Report).Read(agent),
                 executorNode, Report);
@@ -51,28 +51,28 @@ internal sealed partial class HeartbeatImport
 
     // For a device without a host list, the node names are used as plugs.
     private static void AssignToNodes(
-        FenceDeviceBuilder builder, List<ImportedNode> nodes, FenceDeviceDefinition plugin, string executorNode, Action<NoteKind, string> report)
+        FenceDeviceBuilder builder, List<ImportedNode> nodes, FenceDeviceDefinition plugin, string executorNode, Action<ImportNoteSeverity, string> report)
     {
         List<string> targets = plugin.Targets.Count > 0
             ? [.. plugin.Targets.Select(static target => target.Node).Distinct(StringComparer.OrdinalIgnoreCase)]
             : [.. nodes.Select(static node => node.Name).Where(name => !IsSameHost(name, executorNode))];
         if (plugin.PlugParameter is null && plugin.Targets.Count != 1)
         {
-            report(NoteKind.Mistake, "the device always controls the same host; specify exactly that one node");
+            report(ImportNoteSeverity.Mistake, "the device always controls the same host; specify exactly that one node");
             return;
         }
         if (plugin.PlugParameter is not null)
-            report(NoteKind.Decision, "the node names are used as plugs; if the device uses other names, correct plug:");
+            report(ImportNoteSeverity.Decision, "the node names are used as plugs; if the device uses other names, correct plug:");
         foreach (var name in targets)
         {
             var (index, device) = (nodes.FindIndex(node => IsSameHost(node.Name, name)), builder.Build(plugin, name));
             if (index < 0)
-                report(NoteKind.Decision, $"{name} is not a node in ha.cf, so no fence device is imported for it");
+                report(ImportNoteSeverity.Decision, $"{name} is not a node in ha.cf, so no fence device is imported for it");
             else
             {
                 // Skip duplicates, because the same device may be listed once for each node that can reach it.
-                var (node, isNew) = (nodes[index], !nodes[index].Fence.Any(level => level[0].Yaml == device.Yaml));
-                nodes[index] = node with { Fence = isNew ? [.. node.Fence, [device]] : node.Fence, Origins = [.. node.Origins, plugin.Origin] };
+                var (node, isNew) = (nodes[index], !nodes[index].FencingLevels.Any(level => level[0].Yaml == device.Yaml));
+                nodes[index] = node with { FencingLevels = isNew ? [.. node.FencingLevels, [device]] : node.FencingLevels, SourceLines = [.. node.SourceLines, plugin.Origin] };
             }
         }
     }

@@ -8,7 +8,7 @@ namespace Membership.Cli.Import.Heartbeat;
 /// <content>Creates one link per heartbeat medium, with each node's address in that network. The operator must supply any address that cannot be determined, so that two redundant networks are never merged into one link.</content>
 internal sealed partial class HeartbeatImport
 {
-    private Dictionary<string, List<IPEndPoint>> LinksFromCommandLine(List<(string Name, OriginalLine Origin)> names, List<Medium> media)
+    private Dictionary<string, List<IPEndPoint>> LinksFromCommandLine(List<(string Name, ImportSourceLine Origin)> names, List<Medium> media)
     {
         foreach (var (name, origin) in names.Where(each => !_options.Nodes.Any(node => node.Name == each.Name)))
             ReportError(origin, $"--nodes does not include {name}");
@@ -17,10 +17,10 @@ internal sealed partial class HeartbeatImport
         return _options.Nodes.ToDictionary(static node => node.Name, static node => node.Links.Select(IPEndPoint.Parse).ToList(), StringComparer.Ordinal);
     }
 
-    private Dictionary<string, List<IPEndPoint>> DiscoverLinks(List<(string Name, OriginalLine Origin)> names, List<Medium> media)
+    private Dictionary<string, List<IPEndPoint>> DiscoverLinks(List<(string Name, ImportSourceLine Origin)> names, List<Medium> media)
     {
         var found = new List<Dictionary<string, IPAddress>>();
-        foreach (var medium in media.Count == 0 ? [new Medium("", names.Count > 0 ? names[0].Origin : new OriginalLine("", 0, ""), [])] : media.Take(ConfigInitCommand.LinksMax))
+        foreach (var medium in media.Count == 0 ? [new Medium("", names.Count > 0 ? names[0].Origin : new ImportSourceLine("", 0, ""), [])] : media.Take(ConfigInitCommand.LinksMax))
             found.Add(FindAddressesOn(medium, names, [.. found.SelectMany(static each => each.Values)]));
         if (names.Exists(each => found.Exists(link => !link.ContainsKey(each.Name))))
             ReportMissingAddresses(names, media, found);
@@ -33,7 +33,7 @@ internal sealed partial class HeartbeatImport
     }
 
     /// <summary>Finds the nodes' addresses in a medium's network, where possible, from the local interfaces, the <c>ucast</c> lines and the resolved host names.</summary>
-    private Dictionary<string, IPAddress> FindAddressesOn(Medium medium, List<(string Name, OriginalLine Origin)> names, IReadOnlyCollection<IPAddress> taken)
+    private Dictionary<string, IPAddress> FindAddressesOn(Medium medium, List<(string Name, ImportSourceLine Origin)> names, IReadOnlyCollection<IPAddress> taken)
     {
         var found = new Dictionary<string, IPAddress>(StringComparer.Ordinal);
         var localNode = names.Find(each => IsSameHost(each.Name, _options.Machine.HostName)).Name;
@@ -62,10 +62,10 @@ internal sealed partial class HeartbeatImport
     }
 
     private HashSet<IPAddress> VirtualIps =>
-        [.. (_host.Groups ?? []).SelectMany(static group => group.Arguments).SelectMany(static word => word.Split("::", 2)).Select(static word => ForeignAddress.Parse(word.Split('/')[0])).OfType<IPAddress>()];
+        [.. (_host.Groups ?? []).SelectMany(static group => group.Arguments).SelectMany(static word => word.Split("::", 2)).Select(static word => ImportedAddressParser.Parse(word.Split('/')[0])).OfType<IPAddress>()];
 
     // The suggested --nodes value includes the known addresses, so the operator only has to fill in the missing ones.
-    private void ReportMissingAddresses(List<(string Name, OriginalLine Origin)> names, List<Medium> media, List<Dictionary<string, IPAddress>> found)
+    private void ReportMissingAddresses(List<(string Name, ImportSourceLine Origin)> names, List<Medium> media, List<Dictionary<string, IPAddress>> found)
     {
         if (media.Count > 1)
         {

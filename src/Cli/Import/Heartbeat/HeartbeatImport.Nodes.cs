@@ -10,11 +10,11 @@ internal sealed partial class HeartbeatImport
     /// <summary>A heartbeat communication medium: a network over which the nodes exchange heartbeats.</summary>
     /// <param name="Interface">The name of the network interface, which is the same on both nodes.</param>
     /// <param name="Peers">The peer addresses given by <c>ucast</c> lines for the interface.</param>
-    private sealed record Medium(string Interface, OriginalLine Origin, List<IPAddress> Peers);
+    private sealed record Medium(string Interface, ImportSourceLine Origin, List<IPAddress> Peers);
 
-    private List<ImportedNode> ReadNodes(IReadOnlyList<HeartbeatHost> otherHosts)
+    private List<ImportedNode> ReadNodes(IReadOnlyList<HeartbeatNodeFiles> otherHosts)
     {
-        var names = new List<(string Name, OriginalLine Origin)>();
+        var names = new List<(string Name, ImportSourceLine Origin)>();
         foreach (var line in _directives.Where(static line => line.Keyword == "node"))
             foreach (var name in line.Arguments)
                 if (!ConfigInitCommand.IsValidName(name))
@@ -22,7 +22,7 @@ internal sealed partial class HeartbeatImport
                 else if (names.Count <= NodesMax && !names.Exists(known => IsSameHost(known.Name, name)))
                     names.Add((IsSameHost(name, _options.Machine.HostName) ? _options.Machine.HostName : name, line.Origin));
         if (names.Count == 0)
-            ReportError(new OriginalLine(_host.PathOf(HeartbeatHost.MainFile), 0, ""), "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
+            ReportError(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
         if (names.Count > NodesMax)
             ReportError(names[NodesMax].Origin, $"there are more than {NodesMax} nodes");
         if (_host.Folder.TrimEnd('/') == "/etc/ha.d" && names.Count > 0 && !names.Exists(each => IsSameHost(each.Name, _options.Machine.HostName)))
@@ -34,17 +34,17 @@ internal sealed partial class HeartbeatImport
         [
             .. names.Select((each, index) => new ImportedNode(index + 1, each.Name, links.GetValueOrDefault(each.Name) ?? [], 1)
             {
-                Origins = index == 0 ? [.. media.Select(static medium => medium.Origin), each.Origin] : [each.Origin],
+                SourceLines = index == 0 ? [.. media.Select(static medium => medium.Origin), each.Origin] : [each.Origin],
             }),
         ];
     }
 
     private static bool IsSameHost(string left, string right) => string.Equals(left, right, StringComparison.OrdinalIgnoreCase);
 
-    private List<Medium> ReadMedia(IReadOnlyList<HeartbeatHost> otherHosts)
+    private List<Medium> ReadMedia(IReadOnlyList<HeartbeatNodeFiles> otherHosts)
     {
         var media = new List<Medium>();
-        Medium GetOrAddMedium(string name, OriginalLine origin)
+        Medium GetOrAddMedium(string name, ImportSourceLine origin)
         {
             if (media.Find(medium => medium.Interface == name) is { } known)
                 return known;
@@ -76,7 +76,7 @@ internal sealed partial class HeartbeatImport
         return media;
     }
 
-    private IEnumerable<IPAddress> ParseOrResolve(string text) => ForeignAddress.Parse(text) is { } address ? [address] : ResolvedAddresses(text).Take(1);
+    private IEnumerable<IPAddress> ParseOrResolve(string text) => ImportedAddressParser.Parse(text) is { } address ? [address] : ResolvedAddresses(text).Take(1);
 
     /// <summary>Returns the resolved addresses of a host name, IPv4 first, excluding loopback addresses.</summary>
     private IEnumerable<IPAddress> ResolvedAddresses(string name) =>

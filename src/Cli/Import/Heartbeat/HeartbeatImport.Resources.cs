@@ -27,10 +27,10 @@ internal sealed partial class HeartbeatImport
         }
         if (_host.Groups is not { } groups)
         {
-            ReportError(new OriginalLine(_host.PathOf(HeartbeatHost.ResourcesFile), 0, ""), "haresources is missing; copy it from /etc/ha.d too, or create an empty one");
+            ReportError(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""), "haresources is missing; copy it from /etc/ha.d too, or create an empty one");
             return [];
         }
-        var policy = ReadPolicy(out var origins);
+        var policy = ReadPlacementPolicy(out var origins);
         var resources = new List<ImportedResource>();
         foreach (var group in groups)
         {
@@ -43,20 +43,20 @@ internal sealed partial class HeartbeatImport
             if (preferredNode is null)
                 ReportError(group.Origin, $"{group.Keyword} is not a node in ha.cf; each line must begin with the group's preferred node{(nodes.Count > 0 ? $", {string.Join(" or ", nodes.Select(static node => node.Name))}" : "")}");
             else
-                AddGroup(group, preferredNode, policy, isTwoNode, resources);
+                AddResourceGroup(group, preferredNode, policy, isTwoNode, resources);
         }
         ReportAddressConflicts(resources, nodes);
         if (resources.Count > 0)
-            resources[0] = resources[0] with { Origins = [.. origins, .. resources[0].Origins] };
+            resources[0] = resources[0] with { SourceLines = [.. origins, .. resources[0].SourceLines] };
         if (groups.Count == 0)
-            ReportInformation(new OriginalLine(_host.PathOf(HeartbeatHost.ResourcesFile), 0, ""), "the file defines no resources; the cluster only tracks membership");
+            ReportInformation(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""), "the file defines no resources; the cluster only tracks membership");
         if (isTwoNode && resources.Count > 0)
-            ReportInformation(resources[0].Origins[^1], "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); a witness prevents this: docs/operating/two-node.md");
+            ReportInformation(resources[0].SourceLines[^1], "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); a witness prevents this: docs/operating/two-node.md");
         return resources;
     }
 
     // Reads the settings that apply to every group: the failback policy and the probes that rank the nodes.
-    private List<(string Key, string Value)> ReadPolicy(out List<OriginalLine> origins)
+    private List<(string Key, string Value)> ReadPlacementPolicy(out List<ImportSourceLine> origins)
     {
         origins = [];
         var (autoFailback, niceFailback) = (FindLastDirective("auto_failback"), FindLastDirective("nice_failback"));
@@ -74,7 +74,7 @@ internal sealed partial class HeartbeatImport
     }
 
     // Ping nodes affect placement only through ipfail, which compares the connectivity of the two nodes.
-    private List<string> ReadProbes(List<OriginalLine> origins)
+    private List<string> ReadProbes(List<ImportSourceLine> origins)
     {
         var probes = new List<string>();
         var ipfailLines = _directives.FindAll(static line => line.Keyword == "respawn" && line.Arguments.Any(static word => Path.GetFileName(word) == "ipfail"));
@@ -100,10 +100,10 @@ internal sealed partial class HeartbeatImport
         return [.. probes.Distinct().Take(ConfigurationLimits.HealthCommandsMax)];
     }
 
-    private void AddGroup(HeartbeatLine group, ImportedNode preferredNode, List<(string Key, string Value)> policy, bool isTwoNode, List<ImportedResource> resources)
+    private void AddResourceGroup(HeartbeatLine group, ImportedNode preferredNode, List<(string Key, string Value)> policy, bool isTwoNode, List<ImportedResource> resources)
     {
         var isFenced = _directives.Exists(static line => line.Keyword is "stonith" or "stonith_host");
-        var disk = group.Arguments.FirstOrDefault(static word => HeartbeatScripts.IsDisk(word.Split("::")[0]));
+        var disk = group.Arguments.FirstOrDefault(static word => HeartbeatScripts.IsDiskScript(word.Split("::")[0]));
         var isExclusive = isFenced && disk is not null;
         if (disk is not null && !isExclusive && isTwoNode)
             ReportActionNeeded(group.Origin, $"{disk.Split("::")[0]}: during a network partition both nodes would write to their disks (split brain), as with heartbeat. Replace split: serve-both with exclusive: true, or add a witness");
@@ -116,9 +116,9 @@ internal sealed partial class HeartbeatImport
         {
             if (TranslateResource(word, group) is not { } resource)
                 continue;
-            resource = resource with { Origins = previousName is null ? [group.Origin] : [] };
-            resource = previousName is null ? resource.With([("prefer", ImportedConfiguration.Quote(preferredNode.Name)), .. policy]) : resource.With(("with", ImportedConfiguration.Quote(previousName)));
-            resources.Add(isExclusive ? resource.With(("exclusive", "true")) : isTwoNode ? resource.With(("split", "serve-both")) : resource);
+            resource = resource with { SourceLines = previousName is null ? [group.Origin] : [] };
+            resource = previousName is null ? resource.WithSettings([("prefer", ImportedConfiguration.Quote(preferredNode.Name)), .. policy]) : resource.WithSettings(("with", ImportedConfiguration.Quote(previousName)));
+            resources.Add(isExclusive ? resource.WithSettings(("exclusive", "true")) : isTwoNode ? resource.WithSettings(("split", "serve-both")) : resource);
             previousName = resource.Name;
         }
         if (previousName is null)
@@ -157,7 +157,7 @@ internal sealed partial class HeartbeatImport
     }
 
     // The format is address/mask/interface:label/broadcast. The third field may also be the broadcast address.
-    private ImportedResource? TranslateVirtualIp(string text, OriginalLine origin)
+    private ImportedResource? TranslateVirtualIp(string text, ImportSourceLine origin)
     {
         var parts = text.Split('/', StringSplitOptions.RemoveEmptyEntries);   // Extra slashes are ignored.
         var prefix = parts.Length > 1 ? ImportRules.ParsePrefixLength(parts[1]) : 0;
@@ -176,12 +176,12 @@ internal sealed partial class HeartbeatImport
         foreach (var other in rest.Where((_, index) => index != interfaceIndex))
             ReportDifference(origin, $"{parts[0]}: its broadcast address {other} is not imported; "
                 + "the highest address of the network is used instead");
-        var resource = new ImportedResource(MakeUniqueName(address.Split('/')[0].Replace(':', '-')), "ip").With(("address", ImportedConfiguration.Quote(address)));
-        return interfaceName is null ? resource : resource.With(("interface", ImportedConfiguration.Quote(interfaceName)));
+        var resource = new ImportedResource(MakeUniqueName(address.Split('/')[0].Replace(':', '-')), "ip").WithSettings(("address", ImportedConfiguration.Quote(address)));
+        return interfaceName is null ? resource : resource.WithSettings(("interface", ImportedConfiguration.Quote(interfaceName)));
     }
 
     // Heartbeat searches its own resource.d directory first, so a script there takes precedence over a systemd unit of the same name.
-    private ImportedResource? TranslateScript(string[] parts, OriginalLine origin)
+    private ImportedResource? TranslateScript(string[] parts, ImportSourceLine origin)
     {
         if (parts[0].Length == 0 || parts[0] is "." or ".." || (parts[0].Contains('/', StringComparison.Ordinal) && !ImportRules.IsAbsoluteProgramPath(parts[0])))
         {
@@ -192,8 +192,8 @@ internal sealed partial class HeartbeatImport
         var fileName = Path.GetFileName(script);
         var name = MakeUniqueName(ToResourceName(arguments is [var first, ..] && _usedNames.ContainsKey(fileName) ? $"{fileName}-{Path.GetFileName(first)}" : fileName));
         var isHeartbeatScript = _options.Machine.HasFile($"/etc/ha.d/resource.d/{script}") || _options.Machine.HasFile($"{_host.Folder}/resource.d/{script}");
-        if (arguments.Length == 0 && !isHeartbeatScript && _options.Machine.HasUnit(script))
-            return new ImportedResource(name, "systemd").With(("unit", ImportedConfiguration.Quote(script)));
+        if (arguments.Length == 0 && !isHeartbeatScript && _options.Machine.HasSystemdUnit(script))
+            return new ImportedResource(name, "systemd").WithSettings(("unit", ImportedConfiguration.Quote(script)));
         if (!isHeartbeatScript && !_options.Machine.HasFile($"/etc/init.d/{script}") && !script.StartsWith('/'))
             ReportActionNeeded(origin, $"{script}: {HeartbeatScripts.DescribeMissingScript(script)}");
         var resource = HeartbeatScripts.CreateResource(name, script, arguments);
@@ -221,12 +221,12 @@ internal sealed partial class HeartbeatImport
 
     private void ReportAddressConflicts(List<ImportedResource> resources, List<ImportedNode> nodes)
     {
-        var seen = new Dictionary<IPAddress, OriginalLine>();
-        OriginalLine? at = null;
+        var seen = new Dictionary<IPAddress, ImportSourceLine>();
+        ImportSourceLine? at = null;
         foreach (var resource in resources)
         {
-            at = resource.Origins is [var first, ..] ? first : at!; // The first resource of each group carries the source line.
-            if (resource.Type != "ip" || ForeignAddress.Parse(resource.Settings[0].Value.Trim('"').Split('/')[0]) is not { } address)
+            at = resource.SourceLines is [var first, ..] ? first : at!; // The first resource of each group carries the source line.
+            if (resource.Type != "ip" || ImportedAddressParser.Parse(resource.Settings[0].Value.Trim('"').Split('/')[0]) is not { } address)
                 continue;
             if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner)
                 ReportError(at, $"{address} is the address of {owner.Name} itself; a virtual IP must not belong to any node. Choose an unused address");

@@ -13,7 +13,7 @@ internal sealed partial class HeartbeatImport
         [("ms", 0.001), ("msec", 0.001), ("us", 0.000001), ("usec", 0.000001), ("s", 1), ("sec", 1), ("m", 60), ("min", 60), ("h", 3600), ("hr", 3600), ("", 1)];
 
     // Failover takes about 1.08 times the token timeout, so using deadtime as the token timeout preserves the failover time that the operator expects.
-    private (TimeSpan Deadtime, IReadOnlyList<OriginalLine> Origins) ReadDeadtime()
+    private (TimeSpan Deadtime, IReadOnlyList<ImportSourceLine> Origins) ReadDeadtime()
     {
         var (keepalive, deadtime) = (ReadDuration("keepalive", KeepaliveDefault), ReadDuration("deadtime", DeadtimeDefault));
         var line = FindLastDirective("deadtime") ?? FindLastDirective("keepalive");
@@ -22,12 +22,12 @@ internal sealed partial class HeartbeatImport
         if (FindLastDirective("keepalive") is { } keepaliveLine)
             ReportInformation(keepaliveLine.Origin, $"{keepaliveLine.Origin.Text}: derived from the timing setting and not configurable");
         if (deadtime > TimeSpan.FromSeconds(2))
-            ReportInformation(FindLastDirective("deadtime")?.Origin ?? new OriginalLine(_host.PathOf(HeartbeatHost.MainFile), 0, ""), $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
+            ReportInformation(FindLastDirective("deadtime")?.Origin ?? new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
         return (deadtime, FindLastDirective("deadtime") is { } written ? [written.Origin] : []);
     }
 
     // If initdead is not set, heartbeat derives it from deadtime.
-    private (TimeSpan Wait, IReadOnlyList<OriginalLine> Origins) ReadStartWait(TimeSpan deadtime)
+    private (TimeSpan Wait, IReadOnlyList<ImportSourceLine> Origins) ReadStartWait(TimeSpan deadtime)
     {
         var derived = deadtime.TotalSeconds > 10 ? deadtime : deadtime.TotalSeconds < 6 ? TimeSpan.FromSeconds(12) : 2 * deadtime;
         if (FindLastDirective("initdead") is not { } line)
@@ -53,9 +53,9 @@ internal sealed partial class HeartbeatImport
     }
 
     // The old keys are not reused. They are validated anyway, because an authkeys file that heartbeat rejects cannot come from a working cluster.
-    private void CheckKeys()
+    private void CheckAuthkeys()
     {
-        var file = new OriginalLine(_host.PathOf(HeartbeatHost.KeysFile), 0, "");
+        var file = new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.KeysFile), 0, "");
         if (_host.Keys is not { } lines)
         {
             ReportError(file, "authkeys is missing; copy it from /etc/ha.d too");
@@ -63,7 +63,7 @@ internal sealed partial class HeartbeatImport
         }
         if ((_host.KeysMode & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) != 0)
             ReportError(file, "authkeys is readable by other users, which heartbeat rejects; run: chmod 600 authkeys");
-        OriginalLine? authLine = null;
+        ImportSourceLine? authLine = null;
         string? selectedKey = null;
         foreach (var line in lines)
         {

@@ -11,17 +11,17 @@ internal sealed partial class HeartbeatImport
     private const int NodesMax = 64;
     private const string DefaultCluster = "linux-ha";
 
-    private readonly HeartbeatHost _host;
+    private readonly HeartbeatNodeFiles _host;
     private readonly ImportOptions _options;
     private readonly List<ImportNote> _notes;
     private readonly List<HeartbeatLine> _directives = [];
 
-    private HeartbeatImport(HeartbeatHost host, ImportOptions options, List<ImportNote> notes) => (_host, _options, _notes) = (host, options, notes);
+    private HeartbeatImport(HeartbeatNodeFiles host, ImportOptions options, List<ImportNote> notes) => (_host, _options, _notes) = (host, options, notes);
 
     /// <summary>Translates the heartbeat files of one or more nodes. Returns null if <paramref name="notes"/> contains an error.</summary>
-    public static ImportedConfiguration? Run(IReadOnlyList<HeartbeatHost> hosts, ImportOptions options, List<ImportNote> notes)
+    public static ImportedConfiguration? Run(IReadOnlyList<HeartbeatNodeFiles> hosts, ImportOptions options, List<ImportNote> notes)
     {
-        if (Placeholder.Find(hosts.SelectMany(static host => host.Directives.Concat(host.Groups ?? [])).Select(static line => line.Origin)) is { Count: > 0 } placeholderErrors)
+        if (TemplatePlaceholderDetector.Find(hosts.SelectMany(static host => host.Directives.Concat(host.Groups ?? [])).Select(static line => line.Origin)) is { Count: > 0 } placeholderErrors)
         {
             notes.AddRange(placeholderErrors);
             return null;
@@ -31,7 +31,7 @@ internal sealed partial class HeartbeatImport
     }
 
     /// <summary>Returns the host names that must be resolved: the node names, and the peers given by name in <c>ucast</c> lines.</summary>
-    public static IReadOnlyList<string> FindHostNames(IReadOnlyList<HeartbeatHost> hosts) =>
+    public static IReadOnlyList<string> FindHostNames(IReadOnlyList<HeartbeatNodeFiles> hosts) =>
     [
         .. hosts.SelectMany(static host => host.Directives).SelectMany(static line => line.Keyword switch
             {
@@ -39,13 +39,13 @@ internal sealed partial class HeartbeatImport
                 "ucast" or "ucast6" => line.Arguments.Skip(1).Take(1),
                 _ => [],
             })
-            .Where(static name => ForeignAddress.Parse(name) is null && ConfigInitCommand.IsValidName(name)).Distinct(StringComparer.Ordinal),
+            .Where(static name => ImportedAddressParser.Parse(name) is null && ConfigInitCommand.IsValidName(name)).Distinct(StringComparer.Ordinal),
     ];
 
-    private ImportedConfiguration Translate(IReadOnlyList<HeartbeatHost> otherHosts)
+    private ImportedConfiguration Translate(IReadOnlyList<HeartbeatNodeFiles> otherHosts)
     {
         NormalizeDirectives();
-        CheckKeys();
+        CheckAuthkeys();
         var nodes = AddFenceDevices(ReadNodes(otherHosts));
         var (deadtime, timingOrigins) = ReadDeadtime();
         var (startWait, startWaitOrigins) = ReadStartWait(deadtime);
@@ -56,16 +56,16 @@ internal sealed partial class HeartbeatImport
         ReportUntranslatedDirectives();
         return new ImportedConfiguration
         {
-            Cluster = ReadClusterName(),
-            Source = _host.Folder,
+            ClusterName = ReadClusterName(),
+            SourceDescription = _host.Folder,
             NewKeyReason = "heartbeat's key only authenticates, and uses weaker algorithms",
-            TokenMs = Math.Clamp((long)deadtime.TotalMilliseconds, ConfigurationLimits.TokenMinMs, ConfigurationLimits.TokenMaxMs),
-            TimingOrigins = timingOrigins,
-            Quorum = isTwoNode ? [("mode", "two-node"), ("wait_for_all", "false"), ("start_wait", FormatMilliseconds(startWait))] : [("mode", "majority")],
-            QuorumOrigins = isTwoNode ? startWaitOrigins : [],
+            TokenTimeoutMs = Math.Clamp((long)deadtime.TotalMilliseconds, ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs),
+            TimingSourceLines = timingOrigins,
+            QuorumSettings = isTwoNode ? [("mode", "two-node"), ("wait_for_all", "false"), ("start_wait", FormatMilliseconds(startWait))] : [("mode", "majority")],
+            QuorumSourceLines = isTwoNode ? startWaitOrigins : [],
             Nodes = nodes,
             Resources = resources,
-            Remarks = isTwoNode && resources.Count > 0 ? TwoNodeRemarks : [],
+            ResourceComments = isTwoNode && resources.Count > 0 ? TwoNodeRemarks : [],
         };
     }
 
@@ -74,7 +74,7 @@ internal sealed partial class HeartbeatImport
     {
         foreach (var line in _host.Directives)
         {
-            var directive = HeartbeatDirectives.FindIntended(line.Keyword);
+            var directive = HeartbeatDirectives.FindClosestDirective(line.Keyword);
             if (directive is null)
                 ReportError(line.Origin, $"{line.Keyword} is not an ha.cf directive; correct or delete the line");
             else if (directive != line.Keyword)
@@ -85,7 +85,7 @@ internal sealed partial class HeartbeatImport
         if (FindLastDirective("autojoin") is { Arguments: ["any" or "other", ..] } autojoin && _host.Groups is not null && !UsesPacemaker)
             ReportError(autojoin.Origin, "autojoin cannot be used with haresources; delete the line and list every node");
         if (!_directives.Exists(static line => line.Keyword is "serial" or "bcast" or "udp" or "mcast" or "mcast6" or "ucast" or "ucast6"))
-            ReportError(new OriginalLine(_host.PathOf(HeartbeatHost.MainFile), 0, ""), "ha.cf has no ucast, bcast, mcast or serial line, so the nodes cannot communicate; add one, for example: bcast eth0");
+            ReportError(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), "ha.cf has no ucast, bcast, mcast or serial line, so the nodes cannot communicate; add one, for example: bcast eth0");
     }
 
     private string ReadClusterName()
@@ -103,7 +103,7 @@ internal sealed partial class HeartbeatImport
     private void ReportUntranslatedDirectives()
     {
         if (FindLastDirective("udpport") is null)
-            ReportActionNeeded(new OriginalLine(_host.PathOf(HeartbeatHost.MainFile), 0, ""), "links use UDP and TCP port 5405 instead of UDP port 694; open the new port in the firewall on both nodes");
+            ReportActionNeeded(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), "links use UDP and TCP port 5405 instead of UDP port 694; open the new port in the firewall on both nodes");
         foreach (var line in _directives)
             if (HeartbeatDirectives.ExplainUntranslated(line.Keyword) is { } reason)
                 _notes.Add(ImportNote.At(line.Origin, HeartbeatDirectives.GetNoteKind(line.Keyword), $"{line.Origin.Text}: {reason}"));
@@ -112,7 +112,7 @@ internal sealed partial class HeartbeatImport
     }
 
     // Reports differences between two nodes' files, which must match except for the ucast peers and the logging directives.
-    private void ReportHostDifferences(HeartbeatHost other)
+    private void ReportHostDifferences(HeartbeatNodeFiles other)
     {
         static IEnumerable<string> ComparableLines(IReadOnlyList<HeartbeatLine> lines) => lines.Where(static line =>
             line.Keyword is not ("ucast" or "ucast6") && !line.Keyword.Contains("log", StringComparison.Ordinal))
@@ -124,8 +124,8 @@ internal sealed partial class HeartbeatImport
             foreach (var line in primaryLines.Where(line => ComparableLines([line]).Except(ComparableLines(otherLines)).Any()))
                 ReportActionNeeded(line.Origin, $"{line.Origin.Text}: the {file} in {other.Folder} does not have this line, but this file takes precedence");
         }
-        ReportDifferingLines(HeartbeatHost.MainFile, _host.Directives, other.Directives);
-        ReportDifferingLines(HeartbeatHost.ResourcesFile, _host.Groups ?? [], other.Groups ?? []);
+        ReportDifferingLines(HeartbeatNodeFiles.MainFile, _host.Directives, other.Directives);
+        ReportDifferingLines(HeartbeatNodeFiles.ResourcesFile, _host.Groups ?? [], other.Groups ?? []);
     }
 
     // Returns the last line with this directive, which is the one that heartbeat applies.
@@ -135,11 +135,11 @@ internal sealed partial class HeartbeatImport
 
     private static string FormatMilliseconds(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalMilliseconds}ms");
 
-    private void ReportInformation(OriginalLine at, string text) => _notes.Add(ImportNote.At(at, NoteKind.Information, text));
+    private void ReportInformation(ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, ImportNoteSeverity.Information, text));
 
-    private void ReportActionNeeded(OriginalLine at, string text) => _notes.Add(ImportNote.At(at, NoteKind.Decision, text));
+    private void ReportActionNeeded(ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, ImportNoteSeverity.Decision, text));
 
-    private void ReportDifference(OriginalLine at, string text) => _notes.Add(ImportNote.At(at, NoteKind.Difference, text));
+    private void ReportDifference(ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, ImportNoteSeverity.Difference, text));
 
-    private void ReportError(OriginalLine at, string text) => _notes.Add(ImportNote.At(at, NoteKind.Mistake, text));
+    private void ReportError(ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake, text));
 }

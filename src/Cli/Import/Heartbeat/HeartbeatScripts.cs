@@ -26,7 +26,7 @@ internal static class HeartbeatScripts
     ];
 
     /// <summary>Returns whether a script, given by name or path, gives a node access to a disk.</summary>
-    public static bool IsDisk(string script) => DiskScripts.Contains(Path.GetFileName(script));
+    public static bool IsDiskScript(string script) => DiskScripts.Contains(Path.GetFileName(script));
 
     /// <summary>Returns whether the script's status action should be polled as a health check.</summary>
     public static bool IsMonitored(string script) => MonitoredScripts.Contains(StripResourceDirectory(script));
@@ -43,24 +43,24 @@ internal static class HeartbeatScripts
     {
         // AudibleAlarm becomes a hook, because its stop action always fails once its background loop has been killed. All of a script's processes are killed when the lease expires.
         if (StripResourceDirectory(script) == "AudibleAlarm")
-            return new ImportedResource(name, "hook").With(
+            return new ImportedResource(name, "hook").WithSettings(
                 ("started", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
                 ("stopped", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "stop"])));
-        var resource = new ImportedResource(name, "script").With(("script", ImportedConfiguration.Quote(script)));
+        var resource = new ImportedResource(name, "script").WithSettings(("script", ImportedConfiguration.Quote(script)));
         if (arguments.Count > 0)
-            resource = resource.With(("arguments", FormatYamlList(arguments)));
+            resource = resource.WithSettings(("arguments", FormatYamlList(arguments)));
         if (StripResourceDirectory(script) == "Delay")
-            resource = resource.With(
+            resource = resource.WithSettings(
                 ("environment", "{ OCF_RESKEY_mondelay: \"0\" }"),   // Otherwise every status call would sleep for 30 s.
-                ("start_timeout", DelayTimeout(arguments.ElementAtOrDefault(0), 20)),
-                ("stop_timeout", DelayTimeout(arguments.ElementAtOrDefault(1), 30)));
-        return (IsMonitored(script) ? resource : resource.With(("monitor", "false"))).With(("status", "text"));
+                ("start_timeout", FormatDelayScriptTimeout(arguments.ElementAtOrDefault(0), 20)),
+                ("stop_timeout", FormatDelayScriptTimeout(arguments.ElementAtOrDefault(1), 30)));
+        return (IsMonitored(script) ? resource : resource.WithSettings(("monitor", "false"))).WithSettings(("status", "text"));
     }
 
     private static string StripResourceDirectory(string script) =>
         Path.GetDirectoryName(script) is Folder or "/etc/heartbeat/resource.d" ? Path.GetFileName(script) : script;
 
-    private static string DelayTimeout(string? argument, double fallback)
+    private static string FormatDelayScriptTimeout(string? argument, double fallback)
     {
         var isNumber = double.TryParse(argument, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && double.IsFinite(seconds);

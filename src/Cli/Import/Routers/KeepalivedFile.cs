@@ -4,10 +4,10 @@ using System.Text.RegularExpressions;
 namespace Membership.Cli.Import.Routers;
 
 /// <summary>A statement in keepalived.conf: its words, and the nested lines in the braces that follow it.</summary>
-internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> words)
+internal sealed class KeepalivedLine(ImportSourceLine origin, IReadOnlyList<string> words)
 {
     /// <summary>The statement's source location and display text.</summary>
-    public OriginalLine Origin { get; } = origin;
+    public ImportSourceLine Origin { get; } = origin;
 
     /// <summary>The statement's words. There is always at least one.</summary>
     public IReadOnlyList<string> Words { get; } = words;
@@ -28,10 +28,10 @@ internal sealed class KeepalivedLine(OriginalLine origin, IReadOnlyList<string> 
     public bool IsReported { get; set; }
 
     /// <summary>Finds the last nested line with the given keyword, which is the one that keepalived applies, and marks it as used.</summary>
-    public KeepalivedLine? UseLast(string key) => Children.FindLast(line => line.Key == key)?.MarkUsed();
+    public KeepalivedLine? ConsumeLastChild(string key) => Children.FindLast(line => line.Key == key)?.MarkUsed();
 
     /// <summary>Returns the entries of all nested sections that have one of the given keywords, and marks them as used.</summary>
-    public List<KeepalivedLine> UseEntries(params string[] keys) =>
+    public List<KeepalivedLine> ConsumeSectionEntries(params string[] keys) =>
         [.. Children.Where(line => keys.Contains(line.Key)).SelectMany(static section => section.MarkUsed().Children)
             .Select(static line => line.MarkUsed())];
 
@@ -49,41 +49,41 @@ internal static partial class KeepalivedFile
     private const int DepthMax = 16;
 
     /// <summary>Returns whether the text contains a section that is specific to keepalived.</summary>
-    public static bool Recognizes(string text) => AnySection().IsMatch(text);
+    public static bool Recognizes(string text) => SectionPattern().IsMatch(text);
 
     /// <summary>Returns the non-empty lines of a file, with comments removed.</summary>
-    public static IReadOnlyList<OriginalLine> ReadLines(string file, byte[] bytes) =>
+    public static IReadOnlyList<ImportSourceLine> ReadLines(string file, byte[] bytes) =>
     [
-        .. TextFileDecoder.Decode(bytes).Split('\n').Select((text, index) => new OriginalLine(file, index + 1, WithoutComment(text).Trim())).Where(static line => line.Text.Length > 0),
+        .. TextFileDecoder.Decode(bytes).Split('\n').Select((text, index) => new ImportSourceLine(file, index + 1, WithoutComment(text).Trim())).Where(static line => line.Text.Length > 0),
     ];
 
     /// <summary>Parses the lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.</summary>
-    public static IReadOnlyList<KeepalivedLine> Read(IReadOnlyList<OriginalLine> lines, List<ImportNote> notes)
+    public static IReadOnlyList<KeepalivedLine> Read(IReadOnlyList<ImportSourceLine> lines, List<ImportNote> notes)
     {
-        if (Placeholder.Find(lines) is { Count: > 0 } placeholderErrors)
+        if (TemplatePlaceholderDetector.Find(lines) is { Count: > 0 } placeholderErrors)
         {
             notes.AddRange(placeholderErrors);
             return [];
         }
-        var root = new KeepalivedLine(new OriginalLine("", 0, ""), [""]);
+        var root = new KeepalivedLine(new ImportSourceLine("", 0, ""), [""]);
         var openSections = new Stack<KeepalivedLine>([root]);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var line in lines)
         {
-            string ExpandParameters(string text) => Parameter().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
-            if (Definition().Match(line.Text) is { Success: true } definition)
+            string ExpandParameters(string text) => ParameterPattern().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
+            if (DefinitionPattern().Match(line.Text) is { Success: true } definition)
                 values[definition.Groups[1].Value] = ExpandParameters(line.Text[definition.Length..]);
             else if (line.Text.StartsWith('@'))
-                notes.Add(ImportNote.At(line, NoteKind.Mistake, $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
+                notes.Add(ImportNote.At(line, ImportNoteSeverity.Mistake, $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
             else
                 ParseLine(line, ExpandParameters(line.Text), openSections, notes);
         }
         if (openSections.Count > 1)
-            notes.Add(ImportNote.At(openSections.Peek().Origin, NoteKind.Mistake, $"{openSections.Peek().Origin.Text}: the opening brace is never closed"));
+            notes.Add(ImportNote.At(openSections.Peek().Origin, ImportNoteSeverity.Mistake, $"{openSections.Peek().Origin.Text}: the opening brace is never closed"));
         return root.Children;
     }
 
-    private static void ParseLine(OriginalLine line, string text, Stack<KeepalivedLine> openSections, List<ImportNote> notes)
+    private static void ParseLine(ImportSourceLine line, string text, Stack<KeepalivedLine> openSections, List<ImportNote> notes)
     {
         var words = new List<string>();
         foreach (var word in Tokenize(text).Append("\n"))
@@ -101,25 +101,25 @@ internal static partial class KeepalivedFile
             else if (word == "}" && openSections.Count > 1)
                 openSections.Pop();
             else if (word is "{" or "}")
-                notes.Add(ImportNote.At(line, NoteKind.Mistake, word == "}" ? "the closing brace has no matching opening brace" : "the opening brace does not belong to any statement"));
+                notes.Add(ImportNote.At(line, ImportNoteSeverity.Mistake, word == "}" ? "the closing brace has no matching opening brace" : "the opening brace does not belong to any statement"));
         }
     }
 
     [GeneratedRegex(@"^\s*(vrrp_instance|vrrp_sync_group|vrrp_script|virtual_server|global_defs)\b", RegexOptions.Multiline)]
-    private static partial Regex AnySection();
+    private static partial Regex SectionPattern();
 
     // A line such as $VIP=10.0.0.100 defines the value of $VIP and ${VIP} for all following lines.
     [GeneratedRegex(@"^\$([A-Za-z_]\w*)=")]
-    private static partial Regex Definition();
+    private static partial Regex DefinitionPattern();
 
     [GeneratedRegex(@"\$\{?([A-Za-z_]\w*)\}?")]
-    private static partial Regex Parameter();
+    private static partial Regex ParameterPattern();
 
     private static string FormatRedacted(List<string> words) =>
         string.Join(' ', words.IndexOf("auth_pass") is >= 0 and var secret ? words.Take(secret + 1) : words);
 
     // Returns the quote character that is open after this character. Both single and double quotes protect whitespace and comment characters.
-    private static char QuoteAfter(char quote, char letter) => quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;
+    private static char GetNextQuoteState(char quote, char letter) => quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;
 
     private static string WithoutComment(string line)
     {
@@ -128,7 +128,7 @@ internal static partial class KeepalivedFile
             if (quote == '\0' && line[index] is '#' or '!')
                 return line[..index];
             else
-                quote = QuoteAfter(quote, line[index]);
+                quote = GetNextQuoteState(quote, line[index]);
         return line;
     }
 
@@ -139,7 +139,7 @@ internal static partial class KeepalivedFile
         foreach (var letter in line)
         {
             var before = quote;
-            quote = QuoteAfter(quote, letter);
+            quote = GetNextQuoteState(quote, letter);
             if (quote != before)
                 continue;
             if (quote != '\0' || !(char.IsWhiteSpace(letter) || letter is '{' or '}'))

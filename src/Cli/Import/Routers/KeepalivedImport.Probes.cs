@@ -14,7 +14,7 @@ internal sealed partial class KeepalivedImport
         var unsupported = section.Children.Where(static line => UnsupportedScriptOptions.Contains(line.Key)).Select(static line => line.MarkUsed().Origin.Text)
             .ToList();
         if (unsupported.Count > 0)
-            Report(NoteKind.Difference, section.Origin, $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; resources move once a difference between nodes has lasted 5 s");
+            Report(ImportNoteSeverity.Difference, section.Origin, $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; resources move once a difference between nodes has lasted 5 s");
     }
 
     // The virtual IP's own interface needs no probe, because the address fails over automatically when that interface loses carrier.
@@ -22,9 +22,9 @@ internal sealed partial class KeepalivedImport
     {
         List<KeepalivedLine> ReadTrackedEntries(string word)
         {
-            var lines = section.UseEntries(word);
+            var lines = section.ConsumeSectionEntries(word);
             foreach (var line in lines.Where(static line => line.Words.Count > 1 && !line.Words.Contains(Reverse)))
-                Report(NoteKind.Difference, line.Origin,
+                Report(ImportNoteSeverity.Difference, line.Origin,
                     $"{line.Origin.Text}: only the name is imported; all probes have equal weight");
             return lines;
         }
@@ -41,16 +41,16 @@ internal sealed partial class KeepalivedImport
     private string? CreateScriptProbe(KeepalivedLine tracked)
     {
         var section = FindTrackedSection("vrrp_script", tracked);
-        if (section?.UseLast("script") is not { } script)
+        if (section?.ConsumeLastChild("script") is not { } script)
         {
-            Report(NoteKind.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_script with that name defines a script");
+            Report(ImportNoteSeverity.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_script with that name defines a script");
             return null;
         }
-        if (section.UseLast("timeout") is { } limit && ReadNumber(limit, 0) > ProbeSecondsMax)
-            Report(NoteKind.Difference, limit.Origin, $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; if the check takes longer, have another program write its result to a file and let the probe check that file");
-        if (new[] { section.UseLast("weight"), tracked }.FirstOrDefault(static line => line?.Words.Contains(Reverse) is true) is { } reversed)
+        if (section.ConsumeLastChild("timeout") is { } limit && ReadNumber(limit, 0) > ProbeSecondsMax)
+            Report(ImportNoteSeverity.Difference, limit.Origin, $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; if the check takes longer, have another program write its result to a file and let the probe check that file");
+        if (new[] { section.ConsumeLastChild("weight"), tracked }.FirstOrDefault(static line => line?.Words.Contains(Reverse) is true) is { } reversed)
         {
-            Report(NoteKind.Decision, reversed.Origin, $"{tracked.Key}, {reversed.Origin.Text}: not imported, because with reverse a successful check counts against a node, whereas a successful probe counts for it; write a script with the opposite exit status and add it to the resource's probes:");
+            Report(ImportNoteSeverity.Decision, reversed.Origin, $"{tracked.Key}, {reversed.Origin.Text}: not imported, because with reverse a successful check counts against a node, whereas a successful probe counts for it; write a script with the opposite exit status and add it to the resource's probes:");
             return null;
         }
         return ParseCommand(script, "the resource's probes:") is { } words ? string.Join(' ', words) : null;
@@ -60,7 +60,7 @@ internal sealed partial class KeepalivedImport
     {
         if (ImportRules.IsValidInterfaceName(tracked.Key) && !tracked.Words.Contains(Reverse))
             return $"{ResolveProgramPath("grep")} -q 1 /sys/class/net/{tracked.Key}/carrier";
-        Report(NoteKind.Decision, tracked.Origin,
+        Report(ImportNoteSeverity.Decision, tracked.Origin,
             $"{tracked.Origin.Text}: not imported; a probe can only favor the node on which a real interface is up");
         return null;
     }
@@ -70,13 +70,13 @@ internal sealed partial class KeepalivedImport
         if (tracked.Words.Contains(Reverse)
             || FindTrackedSection("vrrp_track_process", tracked)?.Children.Exists(static line => line.Words.Contains(Reverse)) is true)
         {
-            Report(NoteKind.Decision, tracked.Origin,
+            Report(ImportNoteSeverity.Decision, tracked.Origin,
                 $"{tracked.Origin.Text}: not imported because of reverse; write a probe that fails while the process runs");
             return null;
         }
-        if (FindTrackedSection("vrrp_track_process", tracked)?.UseLast("process") is { Words: [_, var program, ..] } && !program.Contains(' ', StringComparison.Ordinal))
+        if (FindTrackedSection("vrrp_track_process", tracked)?.ConsumeLastChild("process") is { Words: [_, var program, ..] } && !program.Contains(' ', StringComparison.Ordinal))
             return $"{ResolveProgramPath("pidof")} {Path.GetFileName(program)}";
-        Report(NoteKind.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_track_process with that name defines a process");
+        Report(ImportNoteSeverity.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_track_process with that name defines a process");
         return null;
     }
 

@@ -9,34 +9,34 @@ internal sealed partial class KeepalivedImport
 {
     private const string DefaultConfigPath = "/etc/keepalived/keepalived.conf";
     private const double PrioritySkewDivisor = 256;
-    private const int OwnerPriority = 255;
+    private const int AddressOwnerPriority = 255;
     private const int DefaultPriority = 100;
 
     private readonly IReadOnlyList<KeepalivedLine> _lines;
-    private readonly LocalHost _machine;
+    private readonly LocalHostFacts _machine;
     private readonly List<ImportNote> _notes;
-    private readonly HashSet<string> _grouped = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _instancesInSyncGroups = new(StringComparer.Ordinal);
 
-    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHost machine, List<ImportNote> notes) => (_lines, _machine, _notes) = (lines, machine, notes);
+    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) => (_lines, _machine, _notes) = (lines, machine, notes);
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
-    public static RouterHost Run(string file, IReadOnlyList<KeepalivedLine> lines, LocalHost machine, List<ImportNote> notes) =>
+    public static NodeVirtualRouters Run(string file, IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) =>
         new(file, new KeepalivedImport(lines, machine, notes).Read()) { CandidateNames = GuessHostNames(file, lines, machine) };
 
     // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the host name.
-    private static string[] GuessHostNames(string file, IReadOnlyList<KeepalivedLine> lines, LocalHost machine) =>
-        [.. new[] { Path.GetFullPath(file) == DefaultConfigPath ? machine.HostName : null, lines.FirstOrDefault(static line => line.Key == "global_defs")?.UseLast("router_id")?.Value }.OfType<string>()];
+    private static string[] GuessHostNames(string file, IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine) =>
+        [.. new[] { Path.GetFullPath(file) == DefaultConfigPath ? machine.HostName : null, lines.FirstOrDefault(static line => line.Key == "global_defs")?.ConsumeLastChild("router_id")?.Value }.OfType<string>()];
 
     private List<VirtualRouter> Read()
     {
         foreach (var line in _lines.Where(static line => line.Key is not ("vrrp_instance" or "vrrp_sync_group")))
             ReportUnsupportedKeyword(line);
-        var routers = _lines.Where(static line => line.Key == "vrrp_instance").Select(ReadInstance).ToList();
+        var routers = _lines.Where(static line => line.Key == "vrrp_instance").Select(ReadVrrpInstance).ToList();
         foreach (var group in _lines.Where(static line => line.Key == "vrrp_sync_group"))
             MergeSyncGroup(group.MarkUsed(), routers);
         KeepalivedUnusedLines.Report(_lines, _notes);
         foreach (var router in routers.Where(static router => !HasAddressOrHook(router)))
-            Report(NoteKind.Difference, router.Origin, $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
+            Report(ImportNoteSeverity.Difference, router.Origin, $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
         return [.. routers.Where(HasAddressOrHook)];
     }
 
@@ -46,14 +46,14 @@ internal sealed partial class KeepalivedImport
     // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all members.
     private void MergeSyncGroup(KeepalivedLine group, List<VirtualRouter> routers)
     {
-        var names = (group.UseLast("group") ?? group).Children
+        var names = (group.ConsumeLastChild("group") ?? group).Children
             .Where(line => line.Children.Count == 0 && !line.Key.StartsWith("notify", StringComparison.Ordinal))
             .SelectMany(static line => line.MarkUsed().Words).ToList();
         foreach (var line in group.Children.Where(line => line.Key != "group" && !names.Contains(line.Key)))
             ReportUnsupportedKeyword(line);
-        var all = names.Select(name => routers.Find(router => router.Name == name && _grouped.Add(name))).OfType<VirtualRouter>().ToList();
+        var all = names.Select(name => routers.Find(router => router.Name == name && _instancesInSyncGroups.Add(name))).OfType<VirtualRouter>().ToList();
         if (names.Except(all.Select(static router => router.Name)).ToList() is [_, ..] unmatchedNames)
-            Report(NoteKind.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
+            Report(ImportNoteSeverity.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
                 + $"because it is not a vrrp_instance or already belongs to an earlier group: {string.Join(", ", unmatchedNames)}");
         if (all.Count == 0)
             return;
@@ -62,7 +62,7 @@ internal sealed partial class KeepalivedImport
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
             members[index] = members[index] with { ColocatedWith = members[index - 1].Name };
-        members[0] = members[0] with { Probes = LimitProbes(group, ReadProbes(group, all.SelectMany(static router => router.Addresses)).Concat(all.SelectMany(static router => router.Probes))) };
+        members[0] = members[0] with { HealthCheckCommands = LimitProbes(group, ReadProbes(group, all.SelectMany(static router => router.Addresses)).Concat(all.SelectMany(static router => router.HealthCheckCommands))) };
         members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. ReadHooks(group, "GROUP", 0)] };
         routers.InsertRange(insertIndex, members);
     }
@@ -71,17 +71,17 @@ internal sealed partial class KeepalivedImport
     {
         var all = probes.Distinct().ToList();
         foreach (var probe in all.Skip(ConfigurationLimits.HealthCommandsMax))
-            Report(NoteKind.Decision, section.Origin, $"{probe}: not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes");
+            Report(ImportNoteSeverity.Decision, section.Origin, $"{probe}: not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes");
         return [.. all.Take(ConfigurationLimits.HealthCommandsMax)];
     }
 
-    private VirtualRouter ReadInstance(KeepalivedLine instance)
+    private VirtualRouter ReadVrrpInstance(KeepalivedLine instance)
     {
         foreach (var line in instance.MarkUsed().Children)
             ReportUnsupportedKeyword(line);
-        var (interval, priority, isMaster) = (ReadNumber(instance.UseLast("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
+        var (interval, priority, isMaster) = (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
         var addresses = ReadAddresses(instance);
-        return new VirtualRouter(instance.Value, instance.UseLast("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
+        return new VirtualRouter(instance.Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
             Addresses = addresses,
             Priority = priority,
@@ -89,48 +89,48 @@ internal sealed partial class KeepalivedImport
             StartsAsMaster = isMaster,
             // Keepalived ignores nopreempt and preempt_delay with state MASTER and for the address owner.
             Preempts = isMaster || instance.Children.FindLast(static line => line.Key is "nopreempt" or "preempt")?.MarkUsed().Key != "nopreempt",
-            PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.UseLast("preempt_delay"), 0)),
+            PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.ConsumeLastChild("preempt_delay"), 0)),
             FailoverTimeout = TimeSpan.FromSeconds((3 * interval) + ((PrioritySkewDivisor - Math.Clamp(priority, 1, 254)) / PrioritySkewDivisor * Math.Min(interval, 1))),
-            Source = ParseAddress(instance.UseLast("unicast_src_ip")?.Value ?? instance.UseLast("mcast_src_ip")?.Value),
-            Peers = [.. instance.UseEntries("unicast_peer").Select(static line => ParseAddress(line.Key)).OfType<IPAddress>()],
-            Probes = LimitProbes(instance, ReadProbes(instance, addresses)),
+            SourceAddress = ParseAddress(instance.ConsumeLastChild("unicast_src_ip")?.Value ?? instance.ConsumeLastChild("mcast_src_ip")?.Value),
+            PeerAddresses = [.. instance.ConsumeSectionEntries("unicast_peer").Select(static line => ParseAddress(line.Key)).OfType<IPAddress>()],
+            HealthCheckCommands = LimitProbes(instance, ReadProbes(instance, addresses)),
             Hooks = [.. ReadHooks(instance, "INSTANCE", priority)],
         };
     }
 
     // The state must be exactly MASTER. A missing state is derived from the priority, and a missing priority from the state.
     private static bool IsMaster(KeepalivedLine instance) =>
-        instance.UseLast("state") is { } state ? state.Value == "MASTER" : instance.UseLast("priority")?.Value == OwnerPriority.ToString(CultureInfo.InvariantCulture);
+        instance.ConsumeLastChild("state") is { } state ? state.Value == "MASTER" : instance.ConsumeLastChild("priority")?.Value == AddressOwnerPriority.ToString(CultureInfo.InvariantCulture);
 
     private int ReadPriority(KeepalivedLine instance)
     {
-        if (instance.UseLast("priority") is not { } line)
-            return instance.UseLast("state")?.Value == "MASTER" ? OwnerPriority : DefaultPriority;
+        if (instance.ConsumeLastChild("priority") is not { } line)
+            return instance.ConsumeLastChild("state")?.Value == "MASTER" ? AddressOwnerPriority : DefaultPriority;
         if (byte.TryParse(line.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var priority) && priority > 0)
             return priority;
-        Report(NoteKind.Difference, line.Origin, $"{line.Origin.Text}: not a number from 1 to {OwnerPriority}, so priority {DefaultPriority} is used, as in keepalived");
+        Report(ImportNoteSeverity.Difference, line.Origin, $"{line.Origin.Text}: not a number from 1 to {AddressOwnerPriority}, so priority {DefaultPriority} is used, as in keepalived");
         return DefaultPriority;
     }
 
-    private static IPAddress? ParseAddress(string? text) => text is null ? null : ForeignAddress.Parse(text.Split('/')[0]);   // Some files append a prefix length.
+    private static IPAddress? ParseAddress(string? text) => text is null ? null : ImportedAddressParser.Parse(text.Split('/')[0]);   // Some files append a prefix length.
 
     private List<ImportedVirtualIp> ReadAddresses(KeepalivedLine instance)
     {
-        var lines = instance.UseEntries("virtual_ipaddress", "virtual_ipaddress_excluded");
+        var lines = instance.ConsumeSectionEntries("virtual_ipaddress", "virtual_ipaddress_excluded");
         // VRRP for IPv6 requires a link-local address, but clients rarely use it.
         var linkLocal = lines.FindAll(static line => ParseAddress(line.Key) is { IsIPv6LinkLocal: true });
         if (linkLocal.Count < lines.Count)
             foreach (var line in linkLocal)
             {
                 lines.Remove(line);
-                Report(NoteKind.Decision, line.Origin, $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP");
+                Report(ImportNoteSeverity.Decision, line.Origin, $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP");
             }
         var interfaceName = GetInterfaceName(instance);
         return [.. lines.Select(line => ReadAddress(line, interfaceName)).OfType<ImportedVirtualIp>().DistinctBy(static address => address.WithoutPrefixLength)];   // An address may be listed again with a label.
     }
 
     private string? GetInterfaceName(KeepalivedLine instance) =>
-        (instance.UseLast("interface") ?? _lines.Where(static line => line.Key == "global_defs").Select(static line => line.UseLast("default_interface")).LastOrDefault(static line => line is not null))?.Value;
+        (instance.ConsumeLastChild("interface") ?? _lines.Where(static line => line.Key == "global_defs").Select(static line => line.ConsumeLastChild("default_interface")).LastOrDefault(static line => line is not null))?.Value;
 
     // The format is: address/length brd ADDRESS dev INTERFACE label NAME. Without a prefix length, the address is a host address (/32 or /128).
     private ImportedVirtualIp? ReadAddress(KeepalivedLine line, string? interfaceName)
@@ -138,15 +138,15 @@ internal sealed partial class KeepalivedImport
         var parts = line.Key.Split('/');
         var (length, why) = ((byte)0, $"{line.Key} is not an IP address; use an address such as 10.0.0.100/24");
         var isWellFormed = parts.Length == 1 || (parts.Length == 2 && byte.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out length) && length > 0);
-        var hostPrefixLength = ForeignAddress.Parse(parts[0])?.GetAddressBytes().Length * 8 ?? 0;
+        var hostPrefixLength = ImportedAddressParser.Parse(parts[0])?.GetAddressBytes().Length * 8 ?? 0;
         var address = isWellFormed ? ImportRules.FormatVirtualIp(parts[0], length == 0 ? hostPrefixLength : length, out why) : null;
         var device = line.Words.SkipWhile(static word => word != "dev").Skip(1).FirstOrDefault() ?? interfaceName;
         if (line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault() is { } label)
-            Report(NoteKind.Difference, line.Origin, $"{parts[0]}: the label {label} is not imported, so the virtual IP appears in ip address but not in ifconfig {label}");
+            Report(ImportNoteSeverity.Difference, line.Origin, $"{parts[0]}: the label {label} is not imported, so the virtual IP appears in ip address but not in ifconfig {label}");
         var options = line.Words.Where((word, index) => index > 0 && word is not ("dev" or "label")
             && line.Words[index - 1] is not ("dev" or "label")).ToList();
         if (options.Count > 0)
-            Report(NoteKind.Difference, line.Origin, $"{parts[0]}: options that are not imported: {string.Join(' ', options)}");
+            Report(ImportNoteSeverity.Difference, line.Origin, $"{parts[0]}: options that are not imported: {string.Join(' ', options)}");
         if (address is not null && (device is null || ImportRules.IsValidInterfaceName(device)))
             return new ImportedVirtualIp(address, device, line.Origin);
         ReportError(line.Origin, address is null ? why : $"{device} is not a valid network interface name");
@@ -174,11 +174,11 @@ internal sealed partial class KeepalivedImport
         }
         if (line.Key is "vrrp_script")
             ReportScriptOptions(line);
-        if (line.Key is "global_defs" && line.UseLast("script_user") is { Value: not "root" } user)
-            Report(NoteKind.Difference, user.Origin, $"{user.Origin.Text}: scripts run as root");
+        if (line.Key is "global_defs" && line.ConsumeLastChild("script_user") is { Value: not "root" } user)
+            Report(ImportNoteSeverity.Difference, user.Origin, $"{user.Origin.Text}: scripts run as root");
     }
 
-    private void Report(NoteKind kind, OriginalLine at, string text) => _notes.Add(ImportNote.At(at, kind, text));
+    private void Report(ImportNoteSeverity kind, ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, kind, text));
 
-    private void ReportError(OriginalLine at, string text) => Report(NoteKind.Mistake, at, text);
+    private void ReportError(ImportSourceLine at, string text) => Report(ImportNoteSeverity.Mistake, at, text);
 }

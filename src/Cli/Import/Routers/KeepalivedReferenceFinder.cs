@@ -9,7 +9,7 @@ internal static partial class KeepalivedReferenceFinder
     /// <param name="command">The command as written in keepalived.conf.</param>
     /// <param name="program">The path of the program that the command runs.</param>
     /// <param name="machine">The local host, from which the script is read if it exists there.</param>
-    public static string? Find(string command, string program, LocalHost machine)
+    public static string? Find(string command, string program, LocalHostFacts machine)
     {
         if (RefersToKeepalived(command))
             return command;
@@ -20,12 +20,12 @@ internal static partial class KeepalivedReferenceFinder
         return index < 0 ? null : $"{program}, line {index + 1} ({lines[index].Trim()})";
     }
 
-    private static bool RefersToKeepalived(string line) => ProcessCommand().IsMatch(line) && KeepalivedName().IsMatch(line);
+    private static bool RefersToKeepalived(string line) => ProcessCommandPattern().IsMatch(line) && KeepalivedNamePattern().IsMatch(line);
 
     [GeneratedRegex(@"\b(systemctl|service|rc-service|invoke-rc\.d|kill|killall|pkill|pgrep|pidof|ps)\b|/(init|rc)\.d/")]
-    private static partial Regex ProcessCommand();
+    private static partial Regex ProcessCommandPattern();
 
     // Matches the keepalived process, init script or PID file, but not other files in a directory named keepalived.
     [GeneratedRegex(@"(?<![\w/.-])keepalived(?![\w/])|/(init|rc)\.d/keepalived\b|keepalived\.pid\b")]
-    private static partial Regex KeepalivedName();
+    private static partial Regex KeepalivedNamePattern();
 }

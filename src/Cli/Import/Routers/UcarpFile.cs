@@ -5,7 +5,7 @@ namespace Membership.Cli.Import.Routers;
 
 /// <summary>The options of one ucarp instance, keyed by their long names.</summary>
 /// <param name="Origin">The source line of the instance, with the password omitted.</param>
-internal sealed record UcarpSettings(OriginalLine Origin, IReadOnlyDictionary<string, string> Options)
+internal sealed record UcarpSettings(ImportSourceLine Origin, IReadOnlyDictionary<string, string> Options)
 {
     /// <summary>The arguments that ucarp does not recognize or ignores.</summary>
     public IReadOnlyList<string> UnrecognizedArguments { get; init; } = [];
@@ -24,7 +24,7 @@ internal sealed record UcarpSettings(OriginalLine Origin, IReadOnlyDictionary<st
 internal static partial class UcarpFile
 {
     /// <summary>Returns whether the text looks like a ucarp command line, settings file or interfaces stanza.</summary>
-    public static bool Recognizes(string text) => AnyUcarp().IsMatch(text) && !text.Contains("totem", StringComparison.Ordinal);
+    public static bool Recognizes(string text) => UcarpContentPattern().IsMatch(text) && !text.Contains("totem", StringComparison.Ordinal);
 
     /// <summary>Returns the settings of every ucarp instance defined in a file.</summary>
     public static IReadOnlyList<UcarpSettings> Read(string file, string text)
@@ -47,11 +47,11 @@ internal static partial class UcarpFile
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var unrecognized = UcarpOptions.Read(words, options);
-        return new UcarpSettings(new OriginalLine(file, line, FormatRedacted(options)), options) { UnrecognizedArguments = unrecognized };
+        return new UcarpSettings(new ImportSourceLine(file, line, FormatRedacted(options)), options) { UnrecognizedArguments = unrecognized };
     }
 
     private static string FormatRedacted(SortedDictionary<string, string> options) =>
-        "ucarp " + string.Join(' ', options.Where(static option => option.Key != "pass").Select(static option => !UcarpOptions.HasValue(option.Key) ? $"--{option.Key}" : $"--{option.Key}={option.Value}"));
+        "ucarp " + string.Join(' ', options.Where(static option => option.Key != "pass").Select(static option => !UcarpOptions.TakesValue(option.Key) ? $"--{option.Key}" : $"--{option.Key}={option.Value}"));
 
     // Returns the arguments after the first word that names the ucarp program, provided that an option follows it. Otherwise returns null.
     private static List<string>? FindUcarpArguments(string line)
@@ -95,13 +95,13 @@ internal static partial class UcarpFile
     private static IEnumerable<UcarpSettings> ParseSettingsFile(string file, string[] lines)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var number = VipFileName().Match(Path.GetFileName(file));
+        var number = VipFileNamePattern().Match(Path.GetFileName(file));
         if (number.Success)
             options["vhid"] = number.Groups[1].Value.TrimStart('0');
         var (first, unrecognized, unknown) = (0, new List<string>(), new List<string>());
         for (var index = 0; index < lines.Length; index++)
         {
-            if (Assignment().Match(lines[index]) is not { Success: true } match)
+            if (AssignmentPattern().Match(lines[index]) is not { Success: true } match)
                 continue;
             var (key, value) = (match.Groups[1].Value, SplitShellWords(match.Groups[2].Value).FirstOrDefault(""));
             if (key is "OPTIONS" or "UCARP_OPTS")
@@ -113,8 +113,8 @@ internal static partial class UcarpFile
             if (key == "VIP_ADDRESS")
                 first = index + 1;
         }
-        var origin = new OriginalLine(file, first, FormatRedacted(options));
-        if (options.ContainsKey("addr") || (number.Success && lines.Any(Assignment().IsMatch)))
+        var origin = new ImportSourceLine(file, first, FormatRedacted(options));
+        if (options.ContainsKey("addr") || (number.Success && lines.Any(AssignmentPattern().IsMatch)))
             yield return new UcarpSettings(origin, options) { UnrecognizedArguments = unrecognized, UnknownVariables = unknown };
     }
 
@@ -135,15 +135,15 @@ internal static partial class UcarpFile
             var instanceKey = $"{interfaceName}:{(parts.Length > 1 ? parts[1] : "")}";
             if (!found.TryGetValue(instanceKey, out var entry))
                 // Debian's if-up.d script always passes --shutdown.
-                found[instanceKey] = entry = (index + 1, new SortedDictionary<string, string>(StringComparer.Ordinal) { ["interface"] = interfaceName, ["srcip"] = stanzas.GetValueOrDefault(interfaceName, "").Split('/')[0], ["shutdown"] = UcarpOptions.Flag }, []);
+                found[instanceKey] = entry = (index + 1, new SortedDictionary<string, string>(StringComparer.Ordinal) { ["interface"] = interfaceName, ["srcip"] = stanzas.GetValueOrDefault(interfaceName, "").Split('/')[0], ["shutdown"] = UcarpOptions.FlagOptionValue }, []);
             if (UcarpOptions.FindByFileKey(parts[0]) is not { } option)
                 entry.UnrecognizedArguments.Add(key);
-            else if (UcarpOptions.HasValue(option))
+            else if (UcarpOptions.TakesValue(option))
                 entry.Options[option] = value;
-            else if (UcarpOptions.IsOn(value))
-                entry.Options[option] = UcarpOptions.Flag;
+            else if (UcarpOptions.IsEnabledValue(value))
+                entry.Options[option] = UcarpOptions.FlagOptionValue;
         }
-        return [.. found.Values.Select(entry => new UcarpSettings(new OriginalLine(file, entry.Line, FormatRedacted(entry.Options)), entry.Options) { UnrecognizedArguments = entry.UnrecognizedArguments, InterfaceAddresses = stanzas })];
+        return [.. found.Values.Select(entry => new UcarpSettings(new ImportSourceLine(file, entry.Line, FormatRedacted(entry.Options)), entry.Options) { UnrecognizedArguments = entry.UnrecognizedArguments, InterfaceAddresses = stanzas })];
     }
 
     /// <summary>Returns the address of each interface in an /etc/network/interfaces file, with its prefix length or netmask if one is specified.</summary>
@@ -162,11 +162,11 @@ internal static partial class UcarpFile
     }
 
     [GeneratedRegex(@"\bucarp\b|^\s*(VIP_ADDRESS|BIND_INTERFACE)=", RegexOptions.Multiline)]
-    private static partial Regex AnyUcarp();
+    private static partial Regex UcarpContentPattern();
 
     [GeneratedRegex(@"^\s*([A-Z_]+)=(.*)$")]
-    private static partial Regex Assignment();
+    private static partial Regex AssignmentPattern();
 
     [GeneratedRegex(@"^vip-(\d+)\.conf$")]
-    private static partial Regex VipFileName();
+    private static partial Regex VipFileNamePattern();
 }

@@ -12,68 +12,68 @@ internal static class UcarpImport
     private static readonly string[] DefaultUpScripts = ["/usr/share/ucarp/vip-up", "/usr/libexec/ucarp/vip-up"];
 
     /// <summary>The ucarp options that are not imported, each with an explanation for the operator.</summary>
-    private static readonly (string Options, NoteKind Kind, string Reason)[] Untranslated =
+    private static readonly (string Options, ImportNoteSeverity Kind, string Reason)[] Untranslated =
     [
-        ("vhid pass passfile mcast nomcast", NoteKind.Information, "nodes authenticate each other with the cluster key and communicate by unicast"),
-        ("debug daemonize facility", NoteKind.Information, "membershipd logs to the journal, and the service manager starts the daemon"),
-        ("neutral", NoteKind.Information, "no script is run when a node starts as the standby"),
-        ("ignoreifstate", NoteKind.Difference, "a virtual IP whose interface has no carrier counts as failed and moves to the other node"),
-        ("help", NoteKind.Information, "this option only makes ucarp print its usage and exit"),
+        ("vhid pass passfile mcast nomcast", ImportNoteSeverity.Information, "nodes authenticate each other with the cluster key and communicate by unicast"),
+        ("debug daemonize facility", ImportNoteSeverity.Information, "membershipd logs to the journal, and the service manager starts the daemon"),
+        ("neutral", ImportNoteSeverity.Information, "no script is run when a node starts as the standby"),
+        ("ignoreifstate", ImportNoteSeverity.Difference, "a virtual IP whose interface has no carrier counts as failed and moves to the other node"),
+        ("help", ImportNoteSeverity.Information, "this option only makes ucarp print its usage and exit"),
     ];
 
     /// <summary>Creates one virtual router per ucarp instance. A repeated address is attributed to the next node, because an operator's notes may list the commands of all nodes in one file.</summary>
-    public static IReadOnlyList<RouterHost> Run(string file, IReadOnlyList<UcarpSettings> instances, List<ImportNote> notes, LocalHost? machine = null)
+    public static IReadOnlyList<NodeVirtualRouters> Run(string file, IReadOnlyList<UcarpSettings> instances, List<ImportNote> notes, LocalHostFacts? machine = null)
     {
         var machines = new List<List<VirtualRouter>> { new() };
         var lacksAddress = instances.ToLookup(settings => settings["addr"] is null && instances.Count > 1);
         notes.AddRange(lacksAddress[true].Select(static instance =>
-            ImportNote.At(instance.Origin, NoteKind.Decision, $"{instance.Origin.Text}: not imported, because it has no address")));
-        foreach (var router in lacksAddress[false].Select(settings => Translate(settings, notes, machine ?? LocalHost.Unknown))
+            ImportNote.At(instance.Origin, ImportNoteSeverity.Decision, $"{instance.Origin.Text}: not imported, because it has no address")));
+        foreach (var router in lacksAddress[false].Select(settings => Translate(settings, notes, machine ?? LocalHostFacts.Unknown))
             .OfType<VirtualRouter>())
         {
             if (machines.Find(each => !each.Exists(other => other.Name == router.Name)) is not { } hostRouters)
                 machines.Add(hostRouters = []);
             hostRouters.Add(router);
         }
-        return [.. machines.Select(each => new RouterHost(file, each))];
+        return [.. machines.Select(each => new NodeVirtualRouters(file, each))];
     }
 
-    private static VirtualRouter? Translate(UcarpSettings settings, List<ImportNote> notes, LocalHost machine)
+    private static VirtualRouter? Translate(UcarpSettings settings, List<ImportNote> notes, LocalHostFacts machine)
     {
         var (origin, notesBefore) = (settings.Origin, notes.Count);
-        void Report(NoteKind kind, string text) => notes.Add(ImportNote.At(origin, kind, text));
+        void Report(ImportNoteSeverity kind, string text) => notes.Add(ImportNote.At(origin, kind, text));
         double ReadNumber(string option, double fallback)
         {
             if (settings[option] is not { } text)
                 return fallback;
             if (byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
                 return number;
-            Report(NoteKind.Mistake, $"--{option} is {text}, but must be a number from 0 to 255");
+            Report(ImportNoteSeverity.Mistake, $"--{option} is {text}, but must be a number from 0 to 255");
             return fallback;
         }
 
         foreach (var (option, value) in settings.Options)
             if (option != "pass" && value.Contains('$', StringComparison.Ordinal))
-                Report(NoteKind.Mistake, $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+                Report(ImportNoteSeverity.Mistake, $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr config import --");
         foreach (var argument in settings.UnrecognizedArguments)
-            Report(argument.StartsWith('-') ? NoteKind.Mistake : NoteKind.Decision, argument.StartsWith('-') ? $"{argument} is not a ucarp option; correct or delete it" : $"{argument}: ignored by ucarp and by the import; options begin with -");
+            Report(argument.StartsWith('-') ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision, argument.StartsWith('-') ? $"{argument} is not a ucarp option; correct or delete it" : $"{argument}: ignored by ucarp and by the import; options begin with -");
         if (settings.UnknownVariables.Count > 0)
-            Report(NoteKind.Difference,
+            Report(ImportNoteSeverity.Difference,
                 $"{string.Join(", ", settings.UnknownVariables)}: not imported; no corresponding ucarp option is known");
         if (notes.Skip(notesBefore).Any(static note => note.IsError))
             return null;
         var interfaceName = settings["interface"]?.Split(':')[0];
         if (ImportRules.FormatVirtualIp(settings["addr"] ?? "", 0, out var why) is not { } address)
         {
-            Report(NoteKind.Mistake, $"--addr is {settings["addr"] ?? "missing"}, which cannot be used as a virtual IP: {why}");
+            Report(ImportNoteSeverity.Mistake, $"--addr is {settings["addr"] ?? "missing"}, which cannot be used as a virtual IP: {why}");
             return null;
         }
         if (interfaceName is not null && !ImportRules.IsValidInterfaceName(interfaceName))
-            Report(NoteKind.Mistake, $"--interface is {interfaceName}, which is not a valid network interface name");
+            Report(ImportNoteSeverity.Mistake, $"--interface is {interfaceName}, which is not a valid network interface name");
         var (skew, interval) = (ReadNumber("advskew", 0), ReadNumber("advbase", 1));
         var addresses = DetermineAddresses(settings, address, interfaceName, machine, Report).Select(each => WithLiveConfiguration(each, machine)).ToList();
         if (settings["shutdown"] is null)
-            Report(NoteKind.Decision, $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; after you stop ucarp, run this on the node that held the address: {string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
+            Report(ImportNoteSeverity.Decision, $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; after you stop ucarp, run this on the node that held the address: {string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
         foreach (var (options, kind, reason) in Untranslated)
             if (options.Split(' ').Where(option => settings[option] is not null).Select(static option => $"--{option}").ToList() is { Count: > 0 } givenOptions)
                 Report(kind, $"{string.Join(", ", givenOptions)}: {reason}");
@@ -85,12 +85,12 @@ internal static class UcarpImport
             StartsAsMaster = preempts ? true : null,
             Preempts = preempts,
             FailoverTimeout = TimeSpan.FromSeconds((ReadNumber("deadratio", 3) * interval) + (skew / SkewPerSecond)),
-            Source = settings["srcip"] is { } source ? ForeignAddress.Parse(source) : null,
+            SourceAddress = settings["srcip"] is { } source ? ImportedAddressParser.Parse(source) : null,
         };
     }
 
     /// <summary>Determines the addresses that the active node really configures. ucarp sets no address itself; its up script does.</summary>
-    private static IReadOnlyList<ImportedVirtualIp> DetermineAddresses(UcarpSettings settings, string address, string? interfaceName, LocalHost machine, Action<NoteKind, string> report)
+    private static IReadOnlyList<ImportedVirtualIp> DetermineAddresses(UcarpSettings settings, string address, string? interfaceName, LocalHostFacts machine, Action<ImportNoteSeverity, string> report)
     {
         var fromOption = new ImportedVirtualIp(address, interfaceName, settings.Origin);
         var path = settings["upscript"] ?? Array.Find(DefaultUpScripts, path => machine.ReadText(path) is not null);
@@ -100,22 +100,22 @@ internal static class UcarpImport
         if (text is null)
         {
             if (path is not null)
-                report(NoteKind.Decision, $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, keep it as a resource: {FormatHookResource(settings, address)}");
+                report(ImportNoteSeverity.Decision, $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, keep it as a resource: {FormatHookResource(settings, address)}");
             return [fromOption];
         }
         IReadOnlyDictionary<string, string>? stanzas = settings.InterfaceAddresses.Count > 0 ? settings.InterfaceAddresses : null;
-        var script = UcarpScript.Read(text, [interfaceName ?? "", address, settings["xparam"] ?? ""], settings.Origin, name => (stanzas ??= UcarpFile.ParseInterfaceAddresses((machine.ReadText(InterfacesFile) ?? "").Split('\n'))).GetValueOrDefault(name));
+        var script = UcarpUpScriptAnalysis.Read(text, [interfaceName ?? "", address, settings["xparam"] ?? ""], settings.Origin, name => (stanzas ??= UcarpFile.ParseInterfaceAddresses((machine.ReadText(InterfacesFile) ?? "").Split('\n'))).GetValueOrDefault(name));
         if (script.HasOtherCommands)
-            report(NoteKind.Decision, $"{path}: the script does more than configure addresses. Keep its other commands as a resource: {FormatHookResource(settings, address)}");
+            report(ImportNoteSeverity.Decision, $"{path}: the script does more than configure addresses. Keep its other commands as a resource: {FormatHookResource(settings, address)}");
         if (script.Addresses.Count == 0)
             return [fromOption];
         if (!script.Addresses.Any(each => each.WithoutPrefixLength == address))
-            report(NoteKind.Decision, $"--addr is {address}, but {path ?? InterfacesFile} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; that is imported instead");
+            report(ImportNoteSeverity.Decision, $"--addr is {address}, but {path ?? InterfacesFile} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; that is imported instead");
         return [.. script.Addresses.OrderByDescending(each => each.WithoutPrefixLength == address).DistinctBy(static each => each.WithoutPrefixLength)];
     }
 
     /// <summary>If this host currently holds the virtual IP, uses its actual prefix length and interface instead of those in the files.</summary>
-    private static ImportedVirtualIp WithLiveConfiguration(ImportedVirtualIp address, LocalHost machine) => machine.Addresses.FirstOrDefault(own => own.Address.ToString() == address.WithoutPrefixLength) is { PrefixLength: > 0 } own
+    private static ImportedVirtualIp WithLiveConfiguration(ImportedVirtualIp address, LocalHostFacts machine) => machine.Addresses.FirstOrDefault(own => own.Address.ToString() == address.WithoutPrefixLength) is { PrefixLength: > 0 } own
         ? address with { Text = string.Create(CultureInfo.InvariantCulture, $"{address.WithoutPrefixLength}/{own.PrefixLength}"), Interface = own.Interface }
         : address;
 

@@ -4,7 +4,7 @@ namespace Membership.Cli.Import.Routers;
 internal static class UcarpOptions
 {
     /// <summary>The value stored for an option that takes no argument.</summary>
-    public const string Flag = "yes";
+    public const string FlagOptionValue = "yes";
 
     private static readonly string[] FalseValues = ["no", "off", "false", "0"];
 
@@ -29,10 +29,10 @@ internal static class UcarpOptions
     public static string? FindByFileKey(string word) => OptionsByFileKey.GetValueOrDefault(word);
 
     /// <summary>Returns whether a value in /etc/network/interfaces enables an option. Debian's script accepts any value that does not begin with no, off, false or 0.</summary>
-    public static bool IsOn(string value) => !FalseValues.Any(off => value.StartsWith(off, StringComparison.Ordinal));
+    public static bool IsEnabledValue(string value) => !FalseValues.Any(off => value.StartsWith(off, StringComparison.Ordinal));
 
     /// <summary>Returns whether the ucarp option with this long name takes a value.</summary>
-    public static bool HasValue(string option) => Array.Exists(All, each => each.Name == option && each.HasValue);
+    public static bool TakesValue(string option) => Array.Exists(All, each => each.Name == option && each.HasValue);
 
     /// <summary>Parses ucarp's arguments into <paramref name="options"/> and returns the arguments that ucarp does not recognize or ignores.</summary>
     public static IReadOnlyList<string> Read(IReadOnlyList<string> words, SortedDictionary<string, string> options)
@@ -49,7 +49,7 @@ internal static class UcarpOptions
                 if (option.Name is null)
                     unrecognized.Add(written);
                 else
-                    options[option.Name] = !option.HasValue ? Flag : value ?? NextArgument();
+                    options[option.Name] = !option.HasValue ? FlagOptionValue : value ?? NextArgument();
             }
             if (word.StartsWith("--", StringComparison.Ordinal))
             {

@@ -6,7 +6,7 @@ namespace Membership.Cli.Import.Routers;
 /// <param name="Name">The name from which the generated resource names are derived.</param>
 /// <param name="Id">The virtual router id (VRID or vhid), which is the same on all nodes.</param>
 /// <param name="Origin">The first source line of the router's definition.</param>
-internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin)
+internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Origin)
 {
     /// <summary>The router's virtual IPs, each with its interface.</summary>
     public IReadOnlyList<ImportedVirtualIp> Addresses { get; init; } = [];
@@ -30,16 +30,16 @@ internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin
     public TimeSpan FailoverTimeout { get; init; }
 
     /// <summary>The node's own source address, or null if unspecified.</summary>
-    public IPAddress? Source { get; init; }
+    public IPAddress? SourceAddress { get; init; }
 
     /// <summary>The addresses of the other nodes, if the configuration lists them.</summary>
-    public IReadOnlyList<IPAddress> Peers { get; init; } = [];
+    public IReadOnlyList<IPAddress> PeerAddresses { get; init; } = [];
 
     /// <summary>The health check commands whose success makes a node preferred.</summary>
-    public IReadOnlyList<string> Probes { get; init; } = [];
+    public IReadOnlyList<string> HealthCheckCommands { get; init; } = [];
 
     /// <summary>The commands that run when the node acquires or releases the virtual IPs.</summary>
-    public IReadOnlyList<RouterHook> Hooks { get; init; } = [];
+    public IReadOnlyList<VirtualIpHook> Hooks { get; init; } = [];
 
     /// <summary>The name of the earlier router with which this one is colocated, or null if it is placed independently.</summary>
     public string? ColocatedWith { get; init; }
@@ -48,18 +48,18 @@ internal sealed record VirtualRouter(string Name, string Id, OriginalLine Origin
 /// <summary>A virtual IP address that fails over between nodes.</summary>
 /// <param name="Text">The address, with an optional prefix length.</param>
 /// <param name="Interface">The network interface, or null to select it from the routing table.</param>
-internal sealed record ImportedVirtualIp(string Text, string? Interface, OriginalLine Origin)
+internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportSourceLine Origin)
 {
     /// <summary>The address without its prefix length.</summary>
     public string WithoutPrefixLength => Text.Split('/')[0];
 }
 
 /// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
-internal sealed record RouterHook(OriginalLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped);
+internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped);
 
 /// <summary>The virtual routers defined in one node's files.</summary>
 /// <param name="File">The file name, used in messages.</param>
-internal sealed record RouterHost(string File, IReadOnlyList<VirtualRouter> Routers)
+internal sealed record NodeVirtualRouters(string File, IReadOnlyList<VirtualRouter> Routers)
 {
     /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
     public IReadOnlyList<string> CandidateNames { get; init; } = [];

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>The side effects that <see cref="ConsumerTable"/> requests from its host.</summary>
+/// <summary>The side effects that <see cref="ConsumerResourceTable"/> requests from its host.</summary>
 internal interface IConsumerEffects
 {
     /// <summary>Saves the resources that clients may be running, for the next daemon run. Returns null on success, otherwise an error message.</summary>

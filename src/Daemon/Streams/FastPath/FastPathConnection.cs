@@ -14,7 +14,7 @@ namespace Membership.Daemon.Streams.FastPath;
 /// <typeparam name="T">The type of a request.</typeparam>
 internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient, IDisposable where T : class
 {
-    private const int LengthBytes = 4;
+    private const int LengthPrefixBytes = 4;
 
     /// <summary>The maximum number of bytes that the ring thread reads or writes at a time. The thread pool handles larger messages.</summary>
     private const int RingThreadIoBytesMax = FastPathOffer.RingThreadIoBytesMax;
@@ -33,10 +33,10 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
 
     private readonly IClientConnection _client;
     private readonly int _requestBytesMax;
-    private readonly FastPathRequestFormat<T> _requests;
-    private byte[] _bytes = [];
-    private int _start;
-    private int _end;
+    private readonly FastPathRequestFormat<T> _requestFormat;
+    private byte[] _receiveBuffer = [];
+    private int _unparsedStart;
+    private int _unparsedEnd;
     private int _lastRequestLength;     // The length of the last request.
     private int _inlineRequestsLeft;       // Requests that may still be handled inline in this iteration. 0 when not running inline.
     private bool _hasEnded;
@@ -47,10 +47,10 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     /// <param name="client">The connection, which this instance uses exclusively.</param>
     /// <param name="requestBytesMax">The maximum size of a request. A larger request ends the session.</param>
     /// <param name="requests">Parses the requests and decides which of them may run on the ring thread.</param>
-    public FastPathConnection(IClientConnection client, int requestBytesMax, FastPathRequestFormat<T> requests) => (_client, _requestBytesMax, _requests) = (client, requestBytesMax, requests);
+    public FastPathConnection(IClientConnection client, int requestBytesMax, FastPathRequestFormat<T> requests) => (_client, _requestBytesMax, _requestFormat) = (client, requestBytesMax, requests);
 
     /// <summary>True if the client explicitly completed its request stream. If it is still false after the stream has ended, the client disconnected abruptly.</summary>
-    public bool IsComplete { get; private set; }
+    public bool HasClientCompletedStream { get; private set; }
 
     /// <inheritdoc/>
     public T Current { get; private set; } = null!;   // Read only after MoveNext has returned true.
@@ -132,7 +132,7 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
                 if (count is null || (isRingThread && NextFrameLength > RingThreadIoBytesMax))
                 {
                     // If a large request is already complete in the buffer, the socket will not become readable for it again.
-                    if (count is not null && _end - _start >= NextFrameLength) OnReadable();
+                    if (count is not null && _unparsedEnd - _unparsedStart >= NextFrameLength) OnReadable();
                     else _client.NotifyWhenReadable(this);
                     return;
                 }
@@ -153,7 +153,7 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
         }
     }
 
-    private bool CanRunInline => _lastRequestLength <= InlineRequestBytesMax && _requests.CanRunOnRingThread(Current);
+    private bool CanRunInline => _lastRequestLength <= InlineRequestBytesMax && _requestFormat.CanRunOnRingThread(Current);
 
     // Moves the caller to the thread pool, because the ring thread has done enough for this client in this iteration.
     private static Task<bool> ContinueOnThreadPoolAsync()
@@ -172,42 +172,42 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     }
 
     // The size of the next request including its length prefix, or just the size of the prefix while that is incomplete.
-    private int NextFrameLength => _end - _start < LengthBytes ? LengthBytes : LengthBytes + BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(_start));
+    private int NextFrameLength => _unparsedEnd - _unparsedStart < LengthPrefixBytes ? LengthPrefixBytes : LengthPrefixBytes + BinaryPrimitives.ReadInt32LittleEndian(_receiveBuffer.AsSpan(_unparsedStart));
 
     private int? Receive(int atMost)
     {
         EnsureBufferSpace();
-        var count = _client.Receive(_bytes.AsSpan(_end, Math.Min(_bytes.Length - _end, atMost)));
-        _end += count ?? 0;
+        var count = _client.Receive(_receiveBuffer.AsSpan(_unparsedEnd, Math.Min(_receiveBuffer.Length - _unparsedEnd, atMost)));
+        _unparsedEnd += count ?? 0;
         return count;
     }
 
     // Grows the buffer to at most twice the bytes actually received for this request or the previous one. A length prefix alone therefore cannot force a large allocation, and a series of large requests is not copied repeatedly.
     private void EnsureBufferSpace()
     {
-        if (_end < _bytes.Length) return;
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(RingThreadIoBytesMax, 2 * Math.Max(_end - _start, _end > _start ? Math.Min(_lastRequestLength, BufferSizeHintMax) : 0)));
-        _bytes.AsSpan(_start, _end - _start).CopyTo(larger);
-        var (start, end) = (_start, _end);
-        if (_bytes.Length > 0) ArrayPool<byte>.Shared.Return(_bytes);
-        (_bytes, _start, _end) = (larger, 0, end - start);
+        if (_unparsedEnd < _receiveBuffer.Length) return;
+        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(RingThreadIoBytesMax, 2 * Math.Max(_unparsedEnd - _unparsedStart, _unparsedEnd > _unparsedStart ? Math.Min(_lastRequestLength, BufferSizeHintMax) : 0)));
+        _receiveBuffer.AsSpan(_unparsedStart, _unparsedEnd - _unparsedStart).CopyTo(larger);
+        var (start, end) = (_unparsedStart, _unparsedEnd);
+        if (_receiveBuffer.Length > 0) ArrayPool<byte>.Shared.Return(_receiveBuffer);
+        (_receiveBuffer, _unparsedStart, _unparsedEnd) = (larger, 0, end - start);
     }
 
     private bool TryParseNext()
     {
-        if (_end - _start < LengthBytes) return false;
-        var length = BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(_start));
+        if (_unparsedEnd - _unparsedStart < LengthPrefixBytes) return false;
+        var length = BinaryPrimitives.ReadInt32LittleEndian(_receiveBuffer.AsSpan(_unparsedStart));
         if (length < 0 || length > _requestBytesMax) throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The request has {(uint)length} bytes, which exceeds the limit of {_requestBytesMax}."));
-        if (_end - _start - LengthBytes < length) return false;
+        if (_unparsedEnd - _unparsedStart - LengthPrefixBytes < length) return false;
         if (length == 0)
         {
-            _hasEnded = IsComplete = true;   // A valid request is never empty, so a zero length marks the end of the stream.
+            _hasEnded = HasClientCompletedStream = true;   // A valid request is never empty, so a zero length marks the end of the stream.
             return false;
         }
-        Current = Parse(new ReadOnlySequence<byte>(_bytes, _start + LengthBytes, length));
+        Current = Parse(new ReadOnlySequence<byte>(_receiveBuffer, _unparsedStart + LengthPrefixBytes, length));
         _lastRequestLength = length;
-        _start += LengthBytes + length;
-        if (_start == _end) ReleaseBuffer();
+        _unparsedStart += LengthPrefixBytes + length;
+        if (_unparsedStart == _unparsedEnd) ReleaseBuffer();
         return true;
     }
 
@@ -215,7 +215,7 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     {
         try
         {
-            return _requests.Read(request);
+            return _requestFormat.Read(request);
         }
         catch (Exception error) when (error is InvalidDataException or InvalidProtocolBufferException)
         {
@@ -226,8 +226,8 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     // Returns the buffer to the pool, so that an idle client holds no memory.
     private void ReleaseBuffer()
     {
-        var bytes = _bytes;
-        (_bytes, _start, _end) = ([], 0, 0);
+        var bytes = _receiveBuffer;
+        (_receiveBuffer, _unparsedStart, _unparsedEnd) = ([], 0, 0);
         if (bytes.Length > 0) ArrayPool<byte>.Shared.Return(bytes);
     }
 }

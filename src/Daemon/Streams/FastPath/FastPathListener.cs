@@ -11,7 +11,7 @@ namespace Membership.Daemon.Streams.FastPath;
 internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
 {
     /// <summary>The suffix that is appended to the path of the daemon's API socket to form the fast-path socket's path.</summary>
-    public const string Suffix = ".lane";
+    public const string SocketPathSuffix = ".lane";
 
     private const int TicketBytes = 16;
 
@@ -28,7 +28,7 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
     private readonly CancellationTokenSource _closing = new();
     private readonly CancellationToken _closingToken;
     private readonly string _path;
-    private readonly ClientSockets _sockets;
+    private readonly ClientSocketPoller _sockets;
     private readonly int _requestBytesMax;
     private readonly Task _accepting;
 
@@ -37,14 +37,14 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
     /// <param name="sockets">The ring thread's poll set, which reports when a client socket is readable.</param>
     /// <param name="requestBytesMax">The maximum size of a request in bytes.</param>
     /// <exception cref="SocketException">The socket cannot be bound to the path.</exception>
-    public FastPathListener(string path, UnixFileMode mode, ClientSockets sockets, int requestBytesMax)
+    public FastPathListener(string path, UnixFileMode mode, ClientSocketPoller sockets, int requestBytesMax)
     {
         (_path, _sockets, _requestBytesMax, _closingToken) = (path, sockets, requestBytesMax, _closing.Token);
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         File.SetUnixFileMode(path, mode);   // No race: clients cannot connect until Listen is called.
         _listener.Listen();
         _accepting = AcceptAsync();
-        _accepting.StopOnFailure("accepting connections on the fast-path socket");
+        _accepting.StopProcessOnFailure("accepting connections on the fast-path socket");
     }
 
     /// <inheritdoc/>
@@ -75,7 +75,7 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
                 await _pendingConnections.WaitAsync(_closingToken);
                 try
                 {
-                    AdmitAsync(await _listener.AcceptAsync(_closingToken)).LogOnFailure("admitting a client to the fast-path socket");
+                    RedeemTicketAsync(await _listener.AcceptAsync(_closingToken)).LogOnFailure("admitting a client to the fast-path socket");
                 }
                 catch (SocketException)
                 {
@@ -90,7 +90,7 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
         }
     }
 
-    private async Task AdmitAsync(Socket socket)
+    private async Task RedeemTicketAsync(Socket socket)
     {
         var client = new ClientSocket(socket, _sockets);
         var isAdmitted = false;

@@ -38,7 +38,7 @@ internal static class HeuristicsRunner
         Process? started;
         try
         {
-            started = await BackgroundProcessStarter.RunAsync(start, static process => process.Start(), limit.Token);
+            started = await BackgroundProcessStarter.StartProcessAsync(start, static process => process.Start(), limit.Token);
         }
         catch (Win32Exception startFailure)
         {
@@ -61,7 +61,7 @@ internal static class HeuristicsRunner
         }
         catch (OperationCanceledException)
         {
-            BackgroundProcessStarter.Kill(process);
+            BackgroundProcessStarter.KillProcessTree(process);
             cancellationToken.ThrowIfCancellationRequested();
             return $"timed out after {Units.Format(timeout)} and was killed";
         }

@@ -19,7 +19,7 @@ namespace Membership.Daemon.Witness.Client;
 /// Runs as one loop outside the ring thread. Each report first makes a round trip through the ring thread, so a node whose ring thread hangs stops renewing.
 /// If the witness becomes unreachable, its votes count until the lease expires.
 /// </remarks>
-internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration self, WitnessFeed feed, RingHost ring, ILogger logger)
+internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration self, WitnessReportSource feed, RingHost ring, ILogger logger)
 {
     /// <summary>The interval for checking lease expiry and renewal. A lease is dropped one interval before it expires.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
@@ -34,7 +34,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private const int InboxCapacity = 64;
 
     /// <summary>The number of reports queued on a slow link. Older ones are dropped, because the newest supersedes them.</summary>
-    private const int ReportsMax = 4;
+    private const int QueuedReportsMax = 4;
 
     /// <summary>The timeout for releasing the grant on shutdown. After it, the grant is left to expire.</summary>
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromMilliseconds(500);
@@ -44,15 +44,15 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private WitnessSettings _settings = settings;
     private WitnessSettings _requestedSettings = settings;
     private Session? _session;
-    private Task _ending = Task.CompletedTask;
-    private Task? _heuristics;
-    private Instant _heuristicsDue;
+    private Task _sessionEndTask = Task.CompletedTask;
+    private Task? _heuristicsTask;
+    private Instant _heuristicsDueAt;
     private Instant _retryAt;
-    private (WitnessResponse? Response, Instant Until) _published;
+    private (WitnessResponse? Response, Instant Until) _publishedResponse;
     private (RingId Ring, ulong Number) _publishedVotingNumber;
     private string _disconnectReason = "no session yet";
     private string _loggedVerdict = "";
-    private bool? _passed;
+    private bool? _heuristicsPassed;
     private Snapshot _snapshot = new(false, null, "no session yet", default, false);
 
     /// <summary>Returns the witness's status as this node sees it. Callable from any thread.</summary>
@@ -60,7 +60,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     {
         var seen = Volatile.Read(ref _snapshot);
         var witness = Volatile.Read(ref _settings).Witness;
-        var remaining = seen.Response is { IsGranted: true } ? seen.Until - BootClock.Now : TimeSpan.Zero;
+        var remaining = seen.Response is { IsGranted: true } ? seen.Until - SuspendAwareClock.Now : TimeSpan.Zero;
         return new WitnessState
         {
             Address = witness.Address,
@@ -103,9 +103,9 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         finally
         {
             await ends.CancelAsync();
-            var isWithdrawn = await WithdrawFromQuorumAsync();
-            if (_session is { } session) await EndAsync(session, isWithdrawn);
-            await Task.WhenAll(_session?.Task ?? Task.CompletedTask, _ending, _heuristics ?? Task.CompletedTask);
+            var isWithdrawn = await StopCountingWitnessVotesAsync();
+            if (_session is { } session) await EndSessionAsync(session, isWithdrawn);
+            await Task.WhenAll(_session?.Task ?? Task.CompletedTask, _sessionEndTask, _heuristicsTask ?? Task.CompletedTask);
         }
     }
 
@@ -116,9 +116,9 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     {
         if (from != _session) return; // the session was abandoned
         var wasConnected = _lease.IsConnected;
-        if (_lease.OnResponse(BootClock.Now, response) is { } violation)
+        if (_lease.OnResponse(SuspendAwareClock.Now, response) is { } violation)
         {
-            OnEnded(from, $"protocol violation by the witness: {violation}");
+            OnSessionEnded(from, $"protocol violation by the witness: {violation}");
             return;
         }
 
@@ -130,21 +130,21 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         WitnessLog.ResponseReceived(logger, _settings.Witness.Address, _lease.Ring.ToString(), FormatVerdict(response.Verdict), _lease.Reason);
     }
 
-    private void OnEnded(Session from, string reason)
+    private void OnSessionEnded(Session from, string reason)
     {
         if (from != _session) return; // the session was abandoned
         AbandonSession(from);
         _lease.EndSession();
-        var now = BootClock.Now;
+        var now = SuspendAwareClock.Now;
         _retryAt = now + RetryInterval;
-        if (reason != _disconnectReason) WitnessLog.Unreachable(logger, _settings.Witness.Address, reason, (long)_lease.Remaining(now).TotalMilliseconds, (long)RetryInterval.TotalMilliseconds);
+        if (reason != _disconnectReason) WitnessLog.Unreachable(logger, _settings.Witness.Address, reason, (long)_lease.GetRemainingTime(now).TotalMilliseconds, (long)RetryInterval.TotalMilliseconds);
         _disconnectReason = reason;
     }
 
     private void AbandonSession(Session session)
     {
         session.End.Cancel();
-        _ending = session.Task;
+        _sessionEndTask = session.Task;
         _session = null;
     }
 
@@ -155,7 +155,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         if (!before.Witness.Heuristics.IsSame(next.Witness.Heuristics))
         {
             _lease.SetHeuristics(next.Witness.Heuristics.Commands.Count > 0 ? HeuristicsResult.Running : HeuristicsResult.None);
-            (_heuristicsDue, _passed) = (now, null);
+            (_heuristicsDueAt, _heuristicsPassed) = (now, null);
         }
 
         if (before.Hello.Digest == next.Hello.Digest && before.Witness.Tls == next.Witness.Tls) return;
@@ -164,65 +164,65 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         (_disconnectReason, _retryAt) = ("the configuration changed; starting a new session", now);
     }
 
-    private void OnHeuristics(RingId forRing, HeuristicsOptions options, (string Command, string Outcome)? failure)
+    private void OnHeuristicsCompleted(RingId forRing, HeuristicsOptions options, (string Command, string Outcome)? failure)
     {
-        _heuristics = null;
+        _heuristicsTask = null;
         if (forRing != _lease.Ring || !options.IsSame(_settings.Witness.Heuristics)) return; // the view or the commands changed during the run; another run is due
-        _heuristicsDue = BootClock.Now + HeuristicsInterval;
+        _heuristicsDueAt = SuspendAwareClock.Now + HeuristicsInterval;
         var passes = failure is null;
-        if (_passed != passes)
+        if (_heuristicsPassed != passes)
         {
             if (failure is (var command, var outcome)) WitnessLog.HeuristicFailed(logger, command, outcome);
             else WitnessLog.HeuristicsPassed(logger);
         }
 
-        _passed = passes;
+        _heuristicsPassed = passes;
         _lease.SetHeuristics(passes ? HeuristicsResult.Passed : HeuristicsResult.Failed);
     }
 
     private async Task StepAsync(CancellationToken cancellationToken)
     {
-        var now = BootClock.Now;
+        var now = SuspendAwareClock.Now;
         if (Volatile.Read(ref _requestedSettings) is var wanted && !ReferenceEquals(wanted, _settings)) ApplySettings(wanted, now);
         var hasHeuristics = _settings.Witness.Heuristics.Commands.Count > 0;
-        if (feed.Latest is { } observation && _lease.Observe(observation) && hasHeuristics)
+        if (feed.LatestObservation is { } observation && _lease.RecordObservation(observation) && hasHeuristics)
         {
             _lease.SetHeuristics(HeuristicsResult.Running);
-            _heuristicsDue = now;
+            _heuristicsDueAt = now;
         }
 
-        if (_lease.Expire(now + TickInterval)) WitnessLog.LeaseExpired(logger, _settings.Witness.Address, _lease.Ring.ToString());
-        if (_session is { } silent && _lease.IsSilent(now)) OnEnded(silent, "no response for a full lease period");
+        if (_lease.DropGrantIfExpired(now + TickInterval)) WitnessLog.LeaseExpired(logger, _settings.Witness.Address, _lease.Ring.ToString());
+        if (_session is { } silent && _lease.IsWitnessUnresponsive(now)) OnSessionEnded(silent, "no response for a full lease period");
         if (_lease.Ring != RingId.None)
         {
-            if (_session is null && _ending.IsCompleted && now >= _retryAt) StartSession(now);
-            if (_heuristics is null && hasHeuristics && now >= _heuristicsDue)
+            if (_session is null && _sessionEndTask.IsCompleted && now >= _retryAt) StartSession(now);
+            if (_heuristicsTask is null && hasHeuristics && now >= _heuristicsDueAt)
             {
-                _heuristics = RunHeuristicsAsync(_lease.Ring, cancellationToken);
-                _heuristics.StopOnFailure("running the witness heuristics");   // otherwise their last result would be reported forever
+                _heuristicsTask = RunHeuristicsAsync(_lease.Ring, cancellationToken);
+                _heuristicsTask.StopProcessOnFailure("running the witness heuristics");   // otherwise their last result would be reported forever
             }
         }
 
-        await PublishAsync(cancellationToken);
-        await ReportAsync(cancellationToken);
+        await PassResponseToQuorumAsync(cancellationToken);
+        await SendDueReportAsync(cancellationToken);
     }
 
-    private async Task ReportAsync(CancellationToken cancellationToken)
+    private async Task SendDueReportAsync(CancellationToken cancellationToken)
     {
-        if (_session is not { } session || _lease.NextReport(BootClock.Now) is not { } report) return;
+        if (_session is not { } session || _lease.TakeDueReport(SuspendAwareClock.Now) is not { } report) return;
         await ring.QueryAsync(_ => true, cancellationToken); // the lease counts from before this call, so a stall here cannot extend it
         session.Requests.Writer.TryWrite(new WitnessRequest { Report = report });
     }
 
-    private async Task PublishAsync(CancellationToken cancellationToken)
+    private async Task PassResponseToQuorumAsync(CancellationToken cancellationToken)
     {
-        var now = BootClock.Now;
+        var now = SuspendAwareClock.Now;
         var reason = _lease.IsConnected ? _lease.Reason : _disconnectReason;
-        Volatile.Write(ref _snapshot, new Snapshot(_lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.Remaining(now), _lease is { IsConnected: true, IsWitnessOutdated: true }));
-        if (_published != (_lease.CurrentResponse, _lease.ExpiresAt))   // also after each renewal, because the ring thread expires the grant itself
+        Volatile.Write(ref _snapshot, new Snapshot(_lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now), _lease is { IsConnected: true, IsWitnessOutdated: true }));
+        if (_publishedResponse != (_lease.CurrentResponse, _lease.ExpiresAt))   // also after each renewal, because the ring thread expires the grant itself
         {
-            _published = (_lease.CurrentResponse, _lease.ExpiresAt);
-            await ring.ReportWitnessResponseAsync(_published.Response, _published.Until, cancellationToken);
+            _publishedResponse = (_lease.CurrentResponse, _lease.ExpiresAt);
+            await ring.ReportWitnessResponseAsync(_publishedResponse.Response, _publishedResponse.Until, cancellationToken);
         }
 
         await PublishVotingNumberAsync(cancellationToken);
@@ -231,14 +231,14 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     /// <summary>Passes the witness's persisted configuration number to quorum, after the grant status that came with it. Repeated in each view, because quorum resets the number on a view change.</summary>
     private async Task PublishVotingNumberAsync(CancellationToken cancellationToken)
     {
-        var number = _lease.VotingNumber;
+        var number = _lease.VotingConfigurationNumber;
         if (number == 0 || _publishedVotingNumber == (_lease.Ring, number)) return;
         _publishedVotingNumber = (_lease.Ring, number);
         await ring.InvokeAsync(loop => loop.Node.OnWitnessTerms(loop.Now, number, loop), cancellationToken);
     }
 
     /// <summary>Makes quorum stop counting the witness's votes, which must happen before they are released. Returns false if the ring thread is stalled and may still count them when it resumes.</summary>
-    private async Task<bool> WithdrawFromQuorumAsync()
+    private async Task<bool> StopCountingWitnessVotesAsync()
     {
         try
         {
@@ -268,7 +268,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         try
         {
             var reason = await ExchangeMessagesAsync(session, settings);
-            await _inbox.Writer.WriteAsync(() => OnEnded(session, reason), session.End.Token);
+            await _inbox.Writer.WriteAsync(() => OnSessionEnded(session, reason), session.End.Token);
         }
         catch (OperationCanceledException)
         {
@@ -316,7 +316,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     }
 
     /// <summary>Ends the session, releasing the grant if requested, so that other partitions need not wait for the rest of the lease.</summary>
-    private static async Task EndAsync(Session session, bool releases)
+    private static async Task EndSessionAsync(Session session, bool releases)
     {
         if (releases) session.Requests.Writer.TryWrite(new WitnessRequest { Release = new WitnessRelease() });
         session.Requests.Writer.TryComplete();
@@ -330,7 +330,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         try
         {
             var failure = await HeuristicsRunner.RunAsync(options, TimeProvider.System, cancellationToken);
-            await _inbox.Writer.WriteAsync(() => OnHeuristics(forRing, options, failure), cancellationToken);
+            await _inbox.Writer.WriteAsync(() => OnHeuristicsCompleted(forRing, options, failure), cancellationToken);
         }
         catch (OperationCanceledException)
         {
@@ -351,7 +351,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private sealed class Session
     {
         public Channel<WitnessRequest> Requests { get; } = Channel.CreateBounded<WitnessRequest>(
-            new BoundedChannelOptions(ReportsMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
+            new BoundedChannelOptions(QueuedReportsMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
         public CancellationTokenSource End { get; } = new();
 

@@ -8,25 +8,25 @@ namespace Membership.Daemon.Witness.Client;
 
 /// <summary>Tracks how long a node may rely on the witness's grant, and when it must report. Performs no I/O. The caller supplies the time, from a clock that keeps running during suspend.</summary>
 /// <remarks>A grant is valid only for the ring in its report. Its lease counts from when that report was handed over for sending, which is before the witness received it.</remarks>
-internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
+internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
 {
     /// <summary>The maximum number of unanswered reports to remember. A response to an older report is invalid.</summary>
-    private const int UnansweredMax = 32;
+    private const int UnansweredReportsMax = 32;
 
     /// <summary>An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the settling time.</summary>
-    private const double OldHoldFactor = 1.01;
+    private const double LegacyWitnessHoldFactor = 1.01;
 
-    private readonly SortedDictionary<ulong, (Instant At, RingId Ring)> _sent = [];
-    private SessionHello _hello = hello;
+    private readonly SortedDictionary<ulong, (Instant At, RingId Ring)> _unansweredReports = [];
+    private WitnessSessionHello _hello = hello;
     private IReadOnlyDictionary<ushort, ulong> _configuredVotes = configuredVotes;
     private ViewObservation? _observation;
-    private Instant _lastReport;
+    private Instant _lastReportAt;
     private Instant _lastResponseAt;
     private Instant _expiresAt;
     private HeuristicsResult _heuristics = HeuristicsResult.None;
     private bool _isReportDue;
     private bool _hasSession;
-    private ulong _number;
+    private ulong _lastReportNumber;
 
     /// <summary>The current ring; <see cref="RingId.None"/> before the first view.</summary>
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
@@ -44,25 +44,25 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     public bool IsConnected { get; private set; }
 
     /// <summary>The highest grant number received so far.</summary>
-    public ulong Epoch { get; private set; }
+    public ulong HighestGrantEpoch { get; private set; }
 
     /// <summary>The highest voting configuration number that the witness has reported as persisted in this session; 0 if none.</summary>
-    public ulong VotingNumber { get; private set; }
+    public ulong VotingConfigurationNumber { get; private set; }
 
     /// <summary>The explanation in the witness's latest response.</summary>
     public string Reason { get; private set; } = "";
 
     /// <summary>Returns the remaining lease time; zero without a grant.</summary>
-    public TimeSpan Remaining(Instant now) => CurrentResponse is { IsGranted: true } && _expiresAt > now ? _expiresAt - now : TimeSpan.Zero;
+    public TimeSpan GetRemainingTime(Instant now) => CurrentResponse is { IsGranted: true } && _expiresAt > now ? _expiresAt - now : TimeSpan.Zero;
 
     /// <summary>Returns true if the witness has not responded for a full lease in this session, so the client should reconnect.</summary>
-    public bool IsSilent(Instant now) => _hasSession && now - _lastResponseAt >= _hello.Lease;
+    public bool IsWitnessUnresponsive(Instant now) => _hasSession && now - _lastResponseAt >= _hello.Lease;
 
     /// <summary>Starts a session. The first report is due immediately.</summary>
     public void BeginSession(Instant now)
     {
-        _sent.Clear();
-        (_number, _lastResponseAt, _hasSession, _isReportDue, IsConnected, VotingNumber) = (0, now, true, true, false, 0); // a restarted witness may have lost its disk
+        _unansweredReports.Clear();
+        (_lastReportNumber, _lastResponseAt, _hasSession, _isReportDue, IsConnected, VotingConfigurationNumber) = (0, now, true, true, false, 0); // a restarted witness may have lost its disk
     }
 
     /// <summary>Ends the session. A current grant stays valid until its lease expires.</summary>
@@ -70,21 +70,21 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     {
         _hasSession = false;
         IsConnected = false;
-        _sent.Clear();
+        _unansweredReports.Clear();
     }
 
     /// <summary>Ends the session and uses new settings for the next one. A current grant stays valid until its lease expires.</summary>
-    public void UpdateSettings(SessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
+    public void UpdateSettings(WitnessSessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
     {
         EndSession();
         (_hello, _configuredVotes) = (hello, configuredVotes);
     }
 
     /// <summary>Records the current view and quorum state. Returns true if the view is new.</summary>
-    public bool Observe(ViewObservation observation)
+    public bool RecordObservation(ViewObservation observation)
     {
         var isNew = observation.View.Id.Ring != Ring;
-        if (observation.VotingNumber > (_observation?.VotingNumber ?? 0)) _isReportDue = true;
+        if (observation.VotingConfigurationNumber > (_observation?.VotingConfigurationNumber ?? 0)) _isReportDue = true;
         _observation = observation;
         if (!isNew) return false;
         CurrentResponse = null; // a response is valid for one ring only
@@ -101,24 +101,24 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     }
 
     /// <summary>Returns the report that is due, or null. The caller must send it immediately, because the lease counts from <paramref name="now"/>.</summary>
-    public WitnessReport? NextReport(Instant now)
+    public WitnessReport? TakeDueReport(Instant now)
     {
         if (!_hasSession || _observation is not { } observed) return null;
-        if (!_isReportDue && now - _lastReport < _hello.Lease / 3) return null;
-        (_isReportDue, _lastReport) = (false, now);
-        _sent[++_number] = (now, Ring);
-        if (_sent.Count > UnansweredMax) _sent.Remove(_sent.First().Key);
+        if (!_isReportDue && now - _lastReportAt < _hello.Lease / 3) return null;
+        (_isReportDue, _lastReportAt) = (false, now);
+        _unansweredReports[++_lastReportNumber] = (now, Ring);
+        if (_unansweredReports.Count > UnansweredReportsMax) _unansweredReports.Remove(_unansweredReports.First().Key);
         var report = new WitnessReport
         {
-            Number = _number,
+            Number = _lastReportNumber,
             Ring = WitnessCodec.ConvertRing(Ring),
             TotalVotes = TotalVotes(observed),
             WasQuorate = observed.WasQuorate,
             PrimaryEpoch = observed.Quorum?.Epoch ?? 0,
             Heuristics = (Heuristics)_heuristics,
-            GrantEpoch = Epoch,
+            GrantEpoch = HighestGrantEpoch,
             Era = observed.Era,
-            Terms = observed.VotingNumber,
+            Terms = observed.VotingConfigurationNumber,
         };
         report.Members.AddRange(observed.View.Members.Select(member => new V1.WitnessMember { Node = member.Node.Value, Boot = member.Incarnation, Votes = VotesOf(observed, member.Node) }));
         return report;
@@ -127,27 +127,27 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     /// <summary>Handles a response from the witness. Returns null, or a protocol violation that ends the session.</summary>
     public string? OnResponse(Instant now, V1.WitnessAnswer response)
     {
-        if (!_sent.TryGetValue(response.Number, out var report) || WitnessCodec.ConvertRing(response.Ring) != report.Ring) return $"response to report {response.Number}, which was never sent";
+        if (!_unansweredReports.TryGetValue(response.Number, out var report) || WitnessCodec.ConvertRing(response.Ring) != report.Ring) return $"response to report {response.Number}, which was never sent";
         if (response.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"unknown verdict {(int)response.Verdict}";
-        foreach (var older in _sent.Keys.TakeWhile(number => number < response.Number).ToArray()) _sent.Remove(older); // keep this report, because the witness may respond to it again
+        foreach (var older in _unansweredReports.Keys.TakeWhile(number => number < response.Number).ToArray()) _unansweredReports.Remove(older); // keep this report, because the witness may respond to it again
         IsConnected = true;
         _lastResponseAt = now;
-        VotingNumber = Math.Max(VotingNumber, response.Terms);
+        VotingConfigurationNumber = Math.Max(VotingConfigurationNumber, response.Terms);
         IsWitnessOutdated = !response.Remembers;
         if (report.Ring != Ring) return null; // the view has changed since the report
         Reason = Text.Printable.Escape(response.Reason, 300);
         if (response.Verdict is WitnessVerdict.Wait) return null;
-        if (response.Epoch > Epoch) Epoch = response.Epoch;
+        if (response.Epoch > HighestGrantEpoch) HighestGrantEpoch = response.Epoch;
         var isGranted = response.Verdict is WitnessVerdict.Granted;
         var until = report.At + TimeSpan.FromMilliseconds(Math.Min(response.LeaseMs, SafeLeaseDuration(response).TotalMilliseconds));
         if (isGranted && until <= now) return null; // the grant expired before it arrived
         _expiresAt = isGranted ? until : now;
-        CurrentResponse = new WitnessResponse(Ring, isGranted, response.Epoch, Reason) { Era = isGranted ? response.Era : 0, LastGrantElsewhere = isGranted && response.HasElsewhere ? response.Elsewhere : null };
+        CurrentResponse = new WitnessResponse(Ring, isGranted, response.Epoch, Reason) { Era = isGranted ? response.Era : 0, LastGrantWithoutNode = isGranted && response.HasElsewhere ? response.Elsewhere : null };
         return null;
     }
 
     /// <summary>Drops a grant whose lease has expired by <paramref name="now"/>. Returns true if it dropped one.</summary>
-    public bool Expire(Instant now)
+    public bool DropGrantIfExpired(Instant now)
     {
         if (CurrentResponse is not { IsGranted: true } || now < _expiresAt) return false;
         CurrentResponse = null;
@@ -157,7 +157,7 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     /// <summary>Returns the longest time for which the node may rely on a grant, at most the requested lease. The witness's hold time must cover this time plus the settling time in which the other members learn of the expiry, allowing for clock drift.</summary>
     private TimeSpan SafeLeaseDuration(V1.WitnessAnswer response)
     {
-        var hold = response.HoldMs > 0 ? TimeSpan.FromMilliseconds((double)response.HoldMs) : (_hello.Lease * OldHoldFactor) + _hello.Settle;
+        var hold = response.HoldMs > 0 ? TimeSpan.FromMilliseconds((double)response.HoldMs) : (_hello.Lease * LegacyWitnessHoldFactor) + _hello.Settle;
         var safe = ClockDrift.RemoveMargin(hold) - _hello.Settle;
         return safe < _hello.Lease ? safe : _hello.Lease;
     }

@@ -14,56 +14,56 @@ namespace Membership.Daemon.Witness.Client;
 /// <param name="Witness">The witness's address and this node's TLS credentials.</param>
 /// <param name="Hello">The first message of each session.</param>
 /// <param name="Votes">The configured votes of each node, keyed by node id.</param>
-internal sealed record WitnessSettings(string Cluster, WitnessConfiguration Witness, SessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes);
+internal sealed record WitnessSettings(string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes);
 
 /// <summary>Builds the witness client's settings from a node's configuration.</summary>
 internal static class WitnessSetup
 {
     /// <summary>Checks at startup that the witness would accept this node's certificate.</summary>
-    /// <exception cref="StartException">The certificate is unusable or belongs to another node (exit code 78).</exception>
-    public static void Check(ClusterConfiguration configuration, NodeConfiguration self)
+    /// <exception cref="DaemonStartException">The certificate is unusable or belongs to another node (exit code 78).</exception>
+    public static void ValidateNodeCertificate(ClusterConfiguration configuration, NodeConfiguration self)
     {
         if (configuration.Quorum.Witness is not { } witness) return;
         try
         {
-            if (NodeCertificate.Validate(TlsIdentity.Load(witness.Tls).Certificate, configuration.Cluster, self.Name) is { } error)
-                throw new StartException(ExitCode.Configuration, $"{witness.Tls.Certificate}: {error}");
+            if (NodeCertificate.Validate(TlsIdentity.Load(witness.Tls).Certificate, configuration.ClusterName, self.Name) is { } error)
+                throw new DaemonStartException(ExitCode.Configuration, $"{witness.Tls.Certificate}: {error}");
         }
         catch (TlsFileException unusable)
         {
-            throw new StartException(ExitCode.Configuration, unusable.Message);
+            throw new DaemonStartException(ExitCode.Configuration, unusable.Message);
         }
     }
 
     /// <summary>Creates the component that runs the witness client, starting with the given configuration.</summary>
-    public static WitnessFollower Create(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation, WitnessFeed feed, RingHost host, ILogger logger)
+    public static WitnessClientSupervisor CreateClientSupervisor(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation, WitnessReportSource feed, RingHost host, ILogger logger)
     {
-        var follower = new WitnessFollower(self, incarnation, feed, host, logger);
-        follower.Follow(configuration);
+        var follower = new WitnessClientSupervisor(self, incarnation, feed, host, logger);
+        follower.ApplyConfiguration(configuration);
         return follower;
     }
 
     /// <summary>Returns the witness settings of a configuration, or null if it has no witness.</summary>
-    public static WitnessSettings? SettingsOf(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation) => configuration.Quorum.Witness is { } witness
-        ? new WitnessSettings(configuration.Cluster, witness, CreateHello(configuration, witness, self, incarnation), configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
+    public static WitnessSettings? CreateSettings(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation) => configuration.Quorum.Witness is { } witness
+        ? new WitnessSettings(configuration.ClusterName, witness, CreateHello(configuration, witness, self, incarnation), configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
         : null;
 
     /// <summary>Returns the witness lease: the configured timeout, but at least twice the quiet period of a restarted witness, which is the settling time plus the drift margin. The result is clamped to the protocol's limits.</summary>
-    public static TimeSpan LeaseOf(TimeSpan timeout, TimeSpan settle)
+    public static TimeSpan ComputeLeaseDuration(TimeSpan timeout, TimeSpan settle)
     {
         var minimum = ClockDrift.AddMargin(settle) * 2;
         var lease = timeout > minimum ? timeout : minimum;
-        if (lease < WitnessCodec.LeaseMin) return WitnessCodec.LeaseMin;
-        return lease > WitnessCodec.LeaseMax ? WitnessCodec.LeaseMax : lease;
+        if (lease < WitnessCodec.LeaseDurationMin) return WitnessCodec.LeaseDurationMin;
+        return lease > WitnessCodec.LeaseDurationMax ? WitnessCodec.LeaseDurationMax : lease;
     }
 
-    private static SessionHello CreateHello(ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, IncarnationId incarnation)
+    private static WitnessSessionHello CreateHello(ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, IncarnationId incarnation)
     {
-        var settle = configuration.Timing.DetectionWorstCase;
+        var settle = configuration.Timing.MaxFailureDetectionTime;
         var tie = witness.TieBreaker is TieBreakerKind.None ? WitnessTieBreaker.Lowest : new WitnessTieBreaker(witness.TieBreaker, witness.TieBreakerNodes);
-        return new SessionHello(self.Id, incarnation.Short, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm, witness.Votes, tie, LeaseOf(witness.Timeout, settle), settle)
+        return new WitnessSessionHello(self.Id, incarnation.ShortId, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm, witness.Votes, tie, ComputeLeaseDuration(witness.Timeout, settle), settle)
         {
-            LinkDown = configuration.Timing.LinkDown,
+            LinkDownTimeout = configuration.Timing.LinkDownTimeout,
             ReportsVotingNumber = true,
         };
     }

@@ -7,7 +7,7 @@ using Membership.V1;
 namespace Membership.Daemon.Witness.Server;
 
 /// <summary>The witness's gRPC service. Authenticates each node by its certificate and connects its session to the witness loop.</summary>
-internal sealed class WitnessApi(WitnessServerConfiguration configuration, WitnessLoop loop, RefusalLog refusals) : WitnessService.WitnessServiceBase
+internal sealed class WitnessApi(WitnessServerConfiguration configuration, WitnessLoop loop, PeerRejectionLog refusals) : WitnessService.WitnessServiceBase
 {
     /// <summary>The time within which a client must send its hello before it is disconnected.</summary>
     public static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(5);
@@ -61,14 +61,14 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
             throw Reject(context, StatusCode.InvalidArgument, "WITNESS_BAD_HELLO", $"invalid hello message: {error}");
         if (NodeCertificate.Validate(certificate, message.Cluster, message.NodeName) is { } certificateError)
             throw Reject(context, StatusCode.PermissionDenied, "WITNESS_WRONG_CERTIFICATE", certificateError);
-        if (configuration.CheckServed(message.Cluster, hello.Algorithm) is { } notServedError)
+        if (configuration.GetRejectionReason(message.Cluster, hello.Algorithm) is { } notServedError)
             throw Reject(context, StatusCode.PermissionDenied, "WITNESS_NOT_SERVED", notServedError);
         return new WitnessSession(loop.NextSessionId(), message.Cluster, message.NodeName, hello);
     }
 
     private RpcException Reject(ServerCallContext context, StatusCode code, string reason, string message)
     {
-        refusals.Add(context.Peer, message);
+        refusals.LogRejection(context.Peer, message);
         return RichError.Of(code, reason, message).ToException();
     }
 

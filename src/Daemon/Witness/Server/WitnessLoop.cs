@@ -7,18 +7,18 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Witness.Server;
 
 /// <summary>The single loop that owns the state of all clusters of a witness. It handles session input, decides, persists grants and then sends the responses.</summary>
-internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILogger logger)
+internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock, ILogger logger)
 {
     /// <summary>The capacity of the loop's queue. When it is full, sessions wait, which applies backpressure to their connections.</summary>
     private const int InboxCapacity = 1024;
 
     private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
     private readonly Dictionary<string, ServedCluster> _clusters = new(StringComparer.Ordinal);
-    private readonly Instant _started = clock.Now;
-    private ulong _sessions;
+    private readonly Instant _startedAt = clock.Now;
+    private ulong _lastSessionId;
 
     /// <summary>Allocates an id for a new session.</summary>
-    public ulong NextSessionId() => Interlocked.Increment(ref _sessions);
+    public ulong NextSessionId() => Interlocked.Increment(ref _lastSessionId);
 
     /// <summary>Starts a session. Returns null, or the reason for rejecting it.</summary>
     public async Task<string?> ConnectAsync(WitnessSession session, CancellationToken cancellationToken)
@@ -29,31 +29,31 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
     }
 
     /// <summary>Queues a node's report for the loop.</summary>
-    public ValueTask ReportAsync(WitnessSession session, ulong number, NodeReport report, ulong grantEpoch, CancellationToken cancellationToken) => UpdateClusterAsync(
+    public ValueTask ReportAsync(WitnessSession session, ulong number, WitnessNodeReport report, ulong grantEpoch, CancellationToken cancellationToken) => UpdateClusterAsync(
         session,
         cluster =>
         {
-            if (cluster.Core.Report(clock.Now, session.Id, number, report, grantEpoch) is { } violation) session.End(violation);
+            if (cluster.Core.RecordNodeReport(clock.Now, session.Id, number, report, grantEpoch) is { } violation) session.End(violation);
         },
         cancellationToken);
 
     /// <summary>Queues a node's release of its grant.</summary>
     public ValueTask ReleaseAsync(WitnessSession session, CancellationToken cancellationToken) =>
-        UpdateClusterAsync(session, cluster => cluster.Core.Release(clock.Now, session.Id), cancellationToken);
+        UpdateClusterAsync(session, cluster => cluster.Core.ReleaseGrants(clock.Now, session.Id), cancellationToken);
 
     /// <summary>Queues the end of a session.</summary>
     public ValueTask DisconnectAsync(WitnessSession session) => UpdateClusterAsync(
         session,
         cluster =>
         {
-            cluster.Core.Disconnect(session.Id);
+            cluster.Core.CloseSession(session.Id);
             cluster.Sessions.Remove(session.Id);
             WitnessLog.SessionEnded(logger, session.Cluster, session.NodeName, session.EndReason ?? "the node closed it or is unreachable");
         },
         CancellationToken.None);
 
     /// <summary>Runs the loop until cancelled.</summary>
-    /// <exception cref="StateException">A grant could not be persisted. It was not sent, and the witness must exit.</exception>
+    /// <exception cref="StateDirectoryException">A grant could not be persisted. It was not sent, and the witness must exit.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -110,13 +110,13 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         {
             cluster = GetOrLoadCluster(session.Cluster);
         }
-        catch (StateException unreadable)
+        catch (StateDirectoryException unreadable)
         {
             return unreadable.Message;   // keep serving the other clusters
         }
 
         if (cluster is null) return $"this witness has reached its limit of {WitnessServerConfiguration.ClustersMax} clusters";
-        if (cluster.Core.Connect(clock.Now, session.Id, session.Hello) is { } refusal) return refusal;
+        if (cluster.Core.OpenSession(clock.Now, session.Id, session.Hello) is { } refusal) return refusal;
         cluster.Sessions[session.Id] = session;
         Evaluate(cluster);
         WitnessLog.SessionStarted(logger, session.Cluster, session.NodeName, session.Hello.Node.Value, WitnessCodec.FormatAlgorithm(session.Hello.Algorithm));
@@ -129,17 +129,17 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
         if (_clusters.Count >= WitnessServerConfiguration.ClustersMax) return null;
         var record = store.Load(name, out var warning);
         if (warning is not null) WitnessLog.GrantUnreadable(logger, warning);
-        return _clusters[name] = new ServedCluster(name, new WitnessCluster(_started, record));
+        return _clusters[name] = new ServedCluster(name, new WitnessClusterState(_startedAt, record));
     }
 
     private void Evaluate(ServedCluster cluster)
     {
-        var before = cluster.Core.Epoch;
+        var before = cluster.Core.HighestGrantNumber;
         var responses = cluster.Core.Evaluate(clock.Now, out var record);
         if (record is not null) store.Save(cluster.Name, record);
-        if (record is not null && cluster.Core.Epoch > before)
+        if (record is not null && cluster.Core.HighestGrantNumber > before)
         {
-            var reason = responses.FirstOrDefault(response => response.Verdict is Verdict.Granted)?.Reason ?? "";
+            var reason = responses.FirstOrDefault(response => response.Verdict is VoteDecision.Granted)?.Reason ?? "";
             WitnessLog.Granted(logger, cluster.Name, record.Epoch, record.Ring.ToString(), reason);
         }
 
@@ -150,12 +150,12 @@ internal sealed class WitnessLoop(WitnessStore store, MonotonicClock clock, ILog
 
         foreach (var session in cluster.Sessions.Values)
         {
-            if (!cluster.Core.IsCurrent(session.Id)) session.End("the node sent nothing for a full lease period, or started a newer session");
+            if (!cluster.Core.IsSessionCurrent(session.Id)) session.End("the node sent nothing for a full lease period, or started a newer session");
         }
     }
 
     /// <summary>The state and the open sessions of one cluster.</summary>
-    private sealed record ServedCluster(string Name, WitnessCluster Core)
+    private sealed record ServedCluster(string Name, WitnessClusterState Core)
     {
         public SortedDictionary<ulong, WitnessSession> Sessions { get; } = [];
     }

@@ -20,8 +20,8 @@ internal static class WitnessProcess
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Validates the configuration and the files that it refers to. Returns exit code 0 if they are valid.</summary>
-    /// <exception cref="StartException">The configuration is invalid (exit code 78). The message lists all errors.</exception>
-    public static int Check(CommandLine line, TextWriter output)
+    /// <exception cref="DaemonStartException">The configuration is invalid (exit code 78). The message lists all errors.</exception>
+    public static int ValidateConfiguration(CommandLine line, TextWriter output)
     {
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
         var until = LoadCredentials(configuration).Current.ExpiresAt;
@@ -31,22 +31,22 @@ internal static class WitnessProcess
     }
 
     /// <summary>Runs the witness until a signal or a failure stops it, and returns the exit code.</summary>
-    /// <exception cref="StartException">The witness cannot start.</exception>
+    /// <exception cref="DaemonStartException">The witness cannot start.</exception>
     public static async Task<int> RunAsync(CommandLine line)
     {
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
-        using var loggers = LogSetup.Create(line.LogFormat ?? LogSetup.Default, line.LogLevel);
+        using var loggers = LogSetup.CreateLoggerFactory(line.LogFormat ?? LogSetup.DefaultFormat, line.LogLevel);
         var logger = loggers.CreateLogger("witness");
         var credentials = LoadCredentials(configuration);
         credentials.Changed += identity => WitnessLog.CertificatesReloaded(logger, identity.ExpiresAt.ToString("u", CultureInfo.InvariantCulture));
         credentials.Refused += unusable => WitnessLog.CertificatesNotReloaded(logger, unusable.Message);
-        using var store = WitnessStore.Open(line.StateDirectory);
+        using var store = WitnessGrantStore.Open(line.StateDirectory);
         var loop = new WitnessLoop(store, new MonotonicClock(), logger);
-        var refusals = new RefusalLog(logger);
-        var listener = new TlsListener(configuration.Listen, credentials) { Refused = refusals.Add };
+        var refusals = new PeerRejectionLog(logger);
+        var listener = new TlsListener(configuration.Listen, credentials) { Refused = refusals.LogRejection };
 
         var stop = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var failures = BackgroundLog.Watch(logger, stop, isShutdown: static _ => false);
+        using var failures = BackgroundTaskSupervisor.SubscribeToFailures(logger, stop, isShutdown: static _ => false);
         using var term = Signals.Register(PosixSignal.SIGTERM, () => stop.TrySetResult("SIGTERM"));
         using var interrupt = Signals.Register(PosixSignal.SIGINT, () => stop.TrySetResult("SIGINT"));
         using var hangup = Signals.Register(PosixSignal.SIGHUP, listener.Refresh);
@@ -55,7 +55,7 @@ internal static class WitnessProcess
         var refreshing = RefreshCertificatesAsync(listener, ends.Token);
         await using var server = await StartServerAsync(configuration, listener, loop, loggers, refusals);
         WitnessLog.Ready(logger, DaemonVersion.Text, string.Join(", ", server.Addresses), DescribeClusters(configuration), Path.GetFullPath(line.StateDirectory));
-        ServiceManager.FromEnvironment((_, why) => WitnessLog.NotifyFailed(logger, why)).NotifyReady($"witness for {DescribeClusters(configuration)}");
+        SystemdNotifier.FromEnvironment((_, why) => WitnessLog.NotifyFailed(logger, why)).NotifyReady($"witness for {DescribeClusters(configuration)}");
 
         await Task.WhenAny(stop.Task, running, refreshing);
         var code = await StopAsync(server, stop, running, logger);
@@ -67,15 +67,15 @@ internal static class WitnessProcess
     private static async Task<int> StopAsync(GrpcServer server, TaskCompletionSource<string> stop, Task running, ILogger logger)
     {
         var failure = running.Exception?.InnerException;
-        var code = failure is StateException state ? state.ExitCode : failure is not null ? ExitCode.Internal : ExitCode.Ok;
-        if (failure is not null) WitnessLog.Failed(logger, code, failure is StateException ? failure.Message : failure.ToString());
+        var code = failure is StateDirectoryException state ? state.ExitCode : failure is not null ? ExitCode.Internal : ExitCode.Ok;
+        if (failure is not null) WitnessLog.Failed(logger, code, failure is StateDirectoryException ? failure.Message : failure.ToString());
         else if (stop.Task.IsCompleted) WitnessLog.Stopping(logger, await stop.Task);
         using var limit = new CancellationTokenSource(StopTimeout);
         await server.StopAsync(limit.Token);
         return code;
     }
 
-    private static async Task<GrpcServer> StartServerAsync(WitnessServerConfiguration configuration, TlsListener listener, WitnessLoop loop, ILoggerFactory loggers, RefusalLog refusals)
+    private static async Task<GrpcServer> StartServerAsync(WitnessServerConfiguration configuration, TlsListener listener, WitnessLoop loop, ILoggerFactory loggers, PeerRejectionLog refusals)
     {
         var settings = new GrpcServerSettings
         {
@@ -89,7 +89,7 @@ internal static class WitnessProcess
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
-            throw new StartException(ExitCode.InputOutput, $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, or check what is using the port: ss -ltnp");
+            throw new DaemonStartException(ExitCode.InputOutput, $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, or check what is using the port: ss -ltnp");
         }
     }
 
@@ -114,7 +114,7 @@ internal static class WitnessProcess
         }
         catch (TlsFileException unusable)
         {
-            throw new StartException(ExitCode.Configuration, unusable.Message);
+            throw new DaemonStartException(ExitCode.Configuration, unusable.Message);
         }
     }
 

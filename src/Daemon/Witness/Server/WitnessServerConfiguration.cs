@@ -25,7 +25,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
     private const string ClustersRemedy = "Use clusters: any, or a list such as [{ name: web, algorithm: ffsplit }].";
 
     /// <summary>Returns null if the witness serves this cluster with this algorithm; otherwise the reason that it does not.</summary>
-    public string? CheckServed(string cluster, WitnessAlgorithm algorithm)
+    public string? GetRejectionReason(string cluster, WitnessAlgorithm algorithm)
     {
         if (Clusters is null) return null;
         if (Clusters.FirstOrDefault(each => each.Name == cluster) is not { } served) return $"this witness does not serve cluster {cluster}; add it to clusters in the witness's configuration";
@@ -35,7 +35,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
     }
 
     /// <summary>Reads and validates a witness configuration file.</summary>
-    /// <exception cref="StartException">The file is unreadable or invalid (exit code 78). The message lists all errors.</exception>
+    /// <exception cref="DaemonStartException">The file is unreadable or invalid (exit code 78). The message lists all errors.</exception>
     public static WitnessServerConfiguration ReadFile(string file)
     {
         byte[] bytes;
@@ -45,25 +45,25 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCode.Configuration, $"{file}: cannot read the witness configuration: {failed.Message} Specify another file with --config FILE.");
+            throw new DaemonStartException(ExitCode.Configuration, $"{file}: cannot read the witness configuration: {failed.Message} Specify another file with --config FILE.");
         }
 
         var errors = new ConfigurationErrorList(file);
         var configuration = Read(file, bytes, errors);
-        return configuration ?? throw new StartException(ExitCode.Configuration, string.Join('\n', errors.Errors));
+        return configuration ?? throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', errors.Errors));
     }
 
     /// <summary>Parses and validates the content of a file. If it is invalid, adds every error to the list and returns null.</summary>
     public static WitnessServerConfiguration? Read(string file, ReadOnlySpan<byte> bytes, ConfigurationErrorList errors)
     {
-        if (MapBinder.FromFile(bytes, errors, "listen: \"0.0.0.0:5403\"", "listen", "tls", "clusters") is not { } map) return null;
-        var listen = ReadListen(map);
+        if (YamlMapBinder.FromFile(bytes, errors, "listen: \"0.0.0.0:5403\"", "listen", "tls", "clusters") is not { } map) return null;
+        var listen = ReadListenAddress(map);
         var tls = ReadTls(map, Path.GetDirectoryName(Path.GetFullPath(file)) ?? "/");
         var clusters = ReadClusters(map);
-        return errors.IsEmpty ? new WitnessServerConfiguration(listen, tls, clusters) : null;
+        return errors.HasNoErrors ? new WitnessServerConfiguration(listen, tls, clusters) : null;
     }
 
-    private static IPEndPoint ReadListen(MapBinder file)
+    private static IPEndPoint ReadListenAddress(YamlMapBinder file)
     {
         file.Require("listen", ListenRemedy);
         if (file.ReadString("listen", "an address and port", ListenRemedy) is not { } text) return new IPEndPoint(IPAddress.None, 0);
@@ -72,7 +72,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         return address;
     }
 
-    private static TlsFiles ReadTls(MapBinder file, string directory)
+    private static TlsFiles ReadTls(YamlMapBinder file, string directory)
     {
         file.Require("tls", TlsRemedy);
         var map = file.ReadMap("tls", TlsRemedy, "ca", "certificate", "key");
@@ -85,7 +85,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         return new TlsFiles { Authorities = ReadPath("ca"), Certificate = ReadPath("certificate"), Key = ReadPath("key") };
     }
 
-    private static List<WitnessedCluster>? ReadClusters(MapBinder file)
+    private static List<WitnessedCluster>? ReadClusters(YamlMapBinder file)
     {
         if (file.Require("clusters", ClustersRemedy) is not { } value) return null;
         if (value is YamlScalar { Text: "any" }) return null;
@@ -96,7 +96,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         {
             if (file.ReadMap(items[i], $"clusters[{i}]", ClustersRemedy, "name", "algorithm") is not { } map) continue;
             var name = ConfigurationReader.ReadName(map, "name", ClustersRemedy);
-            if (ConfigurationReader.IsName(name) && clusters.Exists(other => other.Name == name)) map.AddError("name", $"is {name}, which is listed twice. Delete one of the entries.");
+            if (ConfigurationReader.IsValidName(name) && clusters.Exists(other => other.Name == name)) map.AddError("name", $"is {name}, which is listed twice. Delete one of the entries.");
             var algorithm = map.ReadChoice("algorithm", null, ("any", (WitnessAlgorithm?)null), ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
             clusters.Add(new WitnessedCluster(name, algorithm));
         }

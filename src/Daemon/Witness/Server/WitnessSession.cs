@@ -4,13 +4,13 @@ using Membership.Witness;
 namespace Membership.Daemon.Witness.Server;
 
 /// <summary>One node's session, shared between the gRPC service and the witness loop.</summary>
-internal sealed class WitnessSession(ulong id, string cluster, string nodeName, SessionHello hello)
+internal sealed class WitnessSession(ulong id, string cluster, string nodeName, WitnessSessionHello hello)
 {
     /// <summary>The number of responses queued for a slow node. Older ones are dropped, because the newest supersedes them.</summary>
-    private const int ResponsesMax = 4;
+    private const int QueuedResponsesMax = 4;
 
-    private readonly Channel<SessionResponse> _responses = Channel.CreateBounded<SessionResponse>(
-        new BoundedChannelOptions(ResponsesMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
+    private readonly Channel<WitnessSessionResponse> _responses = Channel.CreateBounded<WitnessSessionResponse>(
+        new BoundedChannelOptions(QueuedResponsesMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -24,10 +24,10 @@ internal sealed class WitnessSession(ulong id, string cluster, string nodeName, 
     public string NodeName { get; } = nodeName;
 
     /// <summary>The hello message that started the session.</summary>
-    public SessionHello Hello { get; } = hello;
+    public WitnessSessionHello Hello { get; } = hello;
 
     /// <summary>The responses waiting to be sent to the node.</summary>
-    public ChannelReader<SessionResponse> Responses => _responses.Reader;
+    public ChannelReader<WitnessSessionResponse> Responses => _responses.Reader;
 
     /// <summary>Completes when the witness has ended the session.</summary>
     public Task Ended => _ended.Task;
@@ -36,7 +36,7 @@ internal sealed class WitnessSession(ulong id, string cluster, string nodeName, 
     public string? EndReason { get; private set; }
 
     /// <summary>Queues a response for the node. Called by the witness loop.</summary>
-    public void Respond(SessionResponse response) => _responses.Writer.TryWrite(response);
+    public void Respond(WitnessSessionResponse response) => _responses.Writer.TryWrite(response);
 
     /// <summary>Ends the session. Called by the witness loop.</summary>
     public void End(string reason)

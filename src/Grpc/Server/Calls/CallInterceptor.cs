@@ -10,18 +10,18 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
     {
-        var call = GuardedContext.From(context);
-        return RunAsync(call, context, request, null, () => continuation(request, call));
+        var call = RevocableCallContext.From(context);
+        return RunHandlerAsync(call, context, request, null, () => continuation(request, call));
     }
 
     public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream, ServerCallContext context, ClientStreamingServerMethod<TRequest, TResponse> continuation)
     {
-        var call = GuardedContext.From(context);
-        var requests = new GuardedReader<TRequest>(requestStream, call.CancellationToken);
+        var call = RevocableCallContext.From(context);
+        var requests = new CancellableRequestReader<TRequest>(requestStream, call.CancellationToken);
         try
         {
-            return await RunAsync(call, context, null, requests, () => continuation(requests, call)).ConfigureAwait(false);
+            return await RunHandlerAsync(call, context, null, requests, () => continuation(requests, call)).ConfigureAwait(false);
         }
         finally
         {
@@ -32,20 +32,20 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
     public override async Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request, IServerStreamWriter<TResponse> responseStream, ServerCallContext context, ServerStreamingServerMethod<TRequest, TResponse> continuation)
     {
-        var call = GuardedContext.From(context);
-        using var replies = new GuardedWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
-        await RunAsync(call, context, request, null, () => StreamAsync(call, context, () => continuation(request, replies, call))).ConfigureAwait(false);
+        var call = RevocableCallContext.From(context);
+        using var replies = new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
+        await RunHandlerAsync(call, context, request, null, () => RunStreamingHandlerAsync(call, context, () => continuation(request, replies, call))).ConfigureAwait(false);
     }
 
     public override async Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream, IServerStreamWriter<TResponse> responseStream, ServerCallContext context, DuplexStreamingServerMethod<TRequest, TResponse> continuation)
     {
-        var call = GuardedContext.From(context);
-        var requests = new GuardedReader<TRequest>(requestStream, call.CancellationToken);
-        using var replies = new GuardedWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
+        var call = RevocableCallContext.From(context);
+        var requests = new CancellableRequestReader<TRequest>(requestStream, call.CancellationToken);
+        using var replies = new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
         try
         {
-            await RunAsync(call, context, null, requests, () => StreamAsync(call, context, () => continuation(requests, replies, call))).ConfigureAwait(false);
+            await RunHandlerAsync(call, context, null, requests, () => RunStreamingHandlerAsync(call, context, () => continuation(requests, replies, call))).ConfigureAwait(false);
         }
         finally
         {
@@ -53,41 +53,41 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
         }
     }
 
-    private static async Task<bool> StreamAsync(GuardedContext call, ServerCallContext context, Func<Task> handle)
+    private static async Task<bool> RunStreamingHandlerAsync(RevocableCallContext call, ServerCallContext context, Func<Task> handle)
     {
         // A streaming client may wait for the response headers before it sends anything, so send them now instead of with the first reply.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
         await handle().ConfigureAwait(false);
         // If the handler returned because the server is stopping, the stream is incomplete and must not end with OK.
-        return call.IsStopping && call.Status.StatusCode == StatusCode.OK ? throw new RpcException(GuardedContext.StoppingStatus) : true;
+        return call.IsServerStopping && call.Status.StatusCode == StatusCode.OK ? throw new RpcException(RevocableCallContext.StoppingStatus) : true;
     }
 
-    private async Task<T> RunAsync<T>(GuardedContext call, ServerCallContext context, object? request, IRequestReader? requests, Func<Task<T>> handle)
+    private async Task<T> RunHandlerAsync<T>(RevocableCallContext call, ServerCallContext context, object? request, IRequestReader? requests, Func<Task<T>> handle)
     {
-        call.Attach(context);
+        call.AttachInnerContext(context);
         try
         {
             if (request is not null) options.RequestRead?.Invoke(call, request);
             var reply = await handle().ConfigureAwait(false);
             if (call.RevocationStatus is { } revoked) throw new RpcException(revoked);
-            call.Outcome = call.Status;
+            call.FinalStatus = call.Status;
             return reply;
         }
         catch (Exception failure)
         {
             // Throw only RpcException, because the gRPC package would log any other exception as an error.
             var rpcError = ToRpcException(failure, call, requests);
-            call.Outcome = rpcError.Status;
+            call.FinalStatus = rpcError.Status;
             throw rpcError;
         }
     }
 
-    private RpcException ToRpcException(Exception failure, GuardedContext call, IRequestReader? requests)
+    private RpcException ToRpcException(Exception failure, RevocableCallContext call, IRequestReader? requests)
     {
         if (call.RevocationStatus is { } revoked) return new RpcException(revoked);
         if (call.Status.StatusCode == StatusCode.DeadlineExceeded) return new RpcException(call.Status);   // the gRPC package has already sent this status
-        if (call.IsAborted) return new RpcException(Status.DefaultCancelled);
-        if (failure is OperationCanceledException && call.IsStopping) return new RpcException(GuardedContext.StoppingStatus);
+        if (call.IsAbortedByClient) return new RpcException(Status.DefaultCancelled);
+        if (failure is OperationCanceledException && call.IsServerStopping) return new RpcException(RevocableCallContext.StoppingStatus);
         if (failure is RpcException rpcException) return rpcException;
         // A broken connection fails the pending read first and aborts the call only a moment later.
         if (requests?.IsReadFailure(failure) == true) return new RpcException(failure is IOException ? Status.DefaultCancelled : new Status(StatusCode.Internal, "A request message in the stream could not be read."));

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 namespace Membership.Grpc.Server.Calls;
 
 /// <summary>Middleware that runs before the first message of each call is read. It enforces the header size limit, authorizes the call, and reports the call's final status.</summary>
-internal sealed class CallMiddleware(GrpcServerOptions options, RunningStreams streams)
+internal sealed class CallMiddleware(GrpcServerOptions options, ActiveStreamTracker streams)
 {
     public async Task InvokeAsync(HttpContext http, RequestDelegate next)
     {
@@ -16,14 +16,14 @@ internal sealed class CallMiddleware(GrpcServerOptions options, RunningStreams s
         }
         else if (CheckHeaderSize(http.Request.Headers) is { } sizeError)
         {
-            Reject(http, sizeError, Metadata.Empty);
+            RejectCall(http, sizeError, Metadata.Empty);
         }
         else if (method.Type == MethodType.Unary)
         {
             // A unary call may finish while the server is stopping. Streaming calls are ended, because they could run forever.
             await CallAsync(http, method, next, CancellationToken.None).ConfigureAwait(false);
         }
-        else if (streams.TryEnter())
+        else if (streams.TryRegisterStream())
         {
             try
             {
@@ -32,24 +32,24 @@ internal sealed class CallMiddleware(GrpcServerOptions options, RunningStreams s
             }
             finally
             {
-                streams.Leave();
+                streams.UnregisterStream();
             }
         }
         else
         {
-            Reject(http, GuardedContext.StoppingStatus, Metadata.Empty);
+            RejectCall(http, RevocableCallContext.StoppingStatus, Metadata.Empty);
         }
     }
 
     private async Task CallAsync(HttpContext http, IMethod method, RequestDelegate next, CancellationToken stopping)
     {
-        using var call = new GuardedContext(http, method, stopping);
+        using var call = new RevocableCallContext(http, method, stopping);
         try
         {
             if (options.Authorize?.Invoke(call) is { StatusCode: not StatusCode.OK } rejection)
             {
-                call.Outcome = rejection;
-                Reject(http, rejection, call.ResponseTrailers);
+                call.FinalStatus = rejection;
+                RejectCall(http, rejection, call.ResponseTrailers);
             }
             else
             {
@@ -59,7 +59,7 @@ internal sealed class CallMiddleware(GrpcServerOptions options, RunningStreams s
         }
         finally
         {
-            options.Ended?.Invoke(call, call.Outcome);
+            options.Ended?.Invoke(call, call.FinalStatus);
         }
     }
 
@@ -74,7 +74,7 @@ internal sealed class CallMiddleware(GrpcServerOptions options, RunningStreams s
     }
 
     /// <summary>Rejects a call by sending its status in the response headers (gRPC over HTTP/2, "Trailers-Only").</summary>
-    private static void Reject(HttpContext http, Status status, Metadata trailers)
+    private static void RejectCall(HttpContext http, Status status, Metadata trailers)
     {
         var headers = http.Response.Headers;
         http.Response.ContentType = "application/grpc";

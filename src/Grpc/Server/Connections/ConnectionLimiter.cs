@@ -11,11 +11,11 @@ public sealed record ConnectionLimits(int Max = 1024, int MaxPerSource = 128);
 internal sealed class ConnectionLimiter(ConnectionLimits limits)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, int> _sources = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _connectionsPerSource = new(StringComparer.Ordinal);
     private int _count;
 
     /// <summary>The current number of connections.</summary>
-    public int Count
+    public int ConnectionCount
     {
         get
         {
@@ -24,27 +24,27 @@ internal sealed class ConnectionLimiter(ConnectionLimits limits)
     }
 
     /// <summary>Counts a new connection until the result is disposed. Returns null and the reason if a limit has been reached.</summary>
-    public IDisposable? TryEnter(string source, out string reason)
+    public IDisposable? TryAcquireSlot(string source, out string reason)
     {
         lock (_gate)
         {
-            var sourceCount = _sources.GetValueOrDefault(source);
+            var sourceCount = _connectionsPerSource.GetValueOrDefault(source);
             reason = _count >= limits.Max ? FormatInvariant($"the listener has reached its limit of {limits.Max} connections")
                 : sourceCount >= limits.MaxPerSource ? FormatInvariant($"{source} has reached the per-source limit of {limits.MaxPerSource} connections")
                 : "";
             if (reason.Length > 0) return null;
-            _sources[source] = sourceCount + 1;
+            _connectionsPerSource[source] = sourceCount + 1;
             _count++;
             return new ConnectionSlot(this, source);
         }
     }
 
-    private void Leave(string source)
+    private void ReleaseSlot(string source)
     {
         lock (_gate)
         {
             _count--;
-            if (--_sources[source] == 0) _sources.Remove(source);
+            if (--_connectionsPerSource[source] == 0) _connectionsPerSource.Remove(source);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class ConnectionLimiter(ConnectionLimits limits)
 
         public void Dispose()
         {
-            if (Interlocked.Exchange(ref _isDisposed, 1) == 0) gate.Leave(source);
+            if (Interlocked.Exchange(ref _isDisposed, 1) == 0) gate.ReleaseSlot(source);
         }
     }
 }

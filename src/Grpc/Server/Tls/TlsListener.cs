@@ -69,7 +69,7 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
                     Refused?.Invoke(FormatRemoteAddress(connection), $"the local address {localAddress} is outside the configured network");
                     return;
                 }
-                using var slot = gate.TryEnter(source, out var why);
+                using var slot = gate.TryAcquireSlot(source, out var why);
                 if (slot is null) Refused?.Invoke(FormatRemoteAddress(connection), why);
                 else await next(connection).ConfigureAwait(false);
             });

@@ -15,8 +15,8 @@ internal sealed class ReferenceLayout
 
     private readonly FieldInfo[][] _paths;
     private readonly Type _type;
-    private Action<object, object[], int[], int>? _fixObject;
-    private Delegate? _fixElement;
+    private Action<object, object[], int[], int>? _redirectObject;
+    private Delegate? _redirectElement;
 
     private ReferenceLayout(Type type)
     {
@@ -27,7 +27,7 @@ internal sealed class ReferenceLayout
     }
 
     /// <summary>The number of references in one instance, or in one array element if the type is a struct.</summary>
-    public int Count => _paths.Length;
+    public int ReferenceCount => _paths.Length;
 
     public static ReferenceLayout ForType(Type type) => Cache.GetOrAdd(type, static key => new ReferenceLayout(key));
 
@@ -46,13 +46,13 @@ internal sealed class ReferenceLayout
     public string FormatFieldPath(int reference) => $"{_type.Name}.{string.Join('.', _paths[reference].Select(field => field.Name))}";
 
     /// <summary>Redirects the references of a shallow copy to the other copies. Reference i is set to the copy with the one-based number <c>slots[start + i]</c>, and stays unchanged if that number is 0.</summary>
-    public void RedirectReferences(object copy, object[] copies, int[] slots, int start) => (_fixObject ??= CompileForObject())(copy, copies, slots, start);
+    public void RedirectReferences(object copy, object[] copies, int[] slots, int start) => (_redirectObject ??= CompileForObject())(copy, copies, slots, start);
 
     /// <summary>Redirects the references in each element of an array of structs, as <see cref="RedirectReferences"/> does for an object.</summary>
     public void RedirectElementReferences(Array copy, object[] copies, int[] slots, int start)
     {
-        _fixElement ??= CompileForElement();
-        ElementLoops.ForType(_type)(copy, _fixElement, copies, slots, start, Count);
+        _redirectElement ??= CompileForElement();
+        ElementLoops.ForType(_type)(copy, _redirectElement, copies, slots, start, ReferenceCount);
     }
 
     private static void Collect(Type type, FieldInfo[] prefix, List<FieldInfo[]> paths)
@@ -79,7 +79,7 @@ internal sealed class ReferenceLayout
     {
         var method = new DynamicMethod($"Fix{_type.Name}", null, [_type.MakeByRefType(), typeof(object[]), typeof(int[]), typeof(int)], _type.Module, skipVisibility: true);
         Emit(method.GetILGenerator());
-        return method.CreateDelegate(typeof(ElementFixer<>).MakeGenericType(_type));
+        return method.CreateDelegate(typeof(ElementRedirector<>).MakeGenericType(_type));
     }
 
     private void Emit(ILGenerator il)
@@ -115,7 +115,7 @@ internal sealed class ReferenceLayout
 }
 
 /// <summary>Redirects the references of one array element to the copied objects.</summary>
-internal delegate void ElementFixer<T>(ref T element, object[] copies, int[] slots, int start);
+internal delegate void ElementRedirector<T>(ref T element, object[] copies, int[] slots, int start);
 
 /// <summary>Provides loops over arrays whose element type is known only at run time.</summary>
 internal static class ElementLoops
@@ -128,7 +128,7 @@ internal static class ElementLoops
 
     private static void Loop<T>(Array array, Delegate fix, object[] copies, int[] slots, int start, int count)
     {
-        var each = (ElementFixer<T>)fix;
+        var each = (ElementRedirector<T>)fix;
         foreach (ref var element in ((T[])array).AsSpan())
         {
             each(ref element, copies, slots, start);

@@ -11,7 +11,7 @@ namespace Membership.Exploration.Cluster.Copying;
 internal sealed class HashingRules
 {
     /// <summary>The types that are not hashed, such as settings, statistics and object pools.</summary>
-    public required HashSet<Type> Ignored { get; init; }
+    public required HashSet<Type> IgnoredTypes { get; init; }
 
     /// <summary>The scratch fields that are not hashed, in the form <c>Type.field</c>.</summary>
     public required HashSet<string> IgnoredFields { get; init; }
@@ -26,9 +26,9 @@ internal sealed class StateHasher(HashingRules rules)
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
     private const int DepthMax = 40;
-    private static readonly MethodInfo AddNumber = typeof(StateHasher).GetMethod(nameof(Add))!; // The method is declared below.
-    private static readonly MethodInfo AddInstant = typeof(StateHasher).GetMethod(nameof(AddTime))!; // The method is declared below.
-    private static readonly MethodInfo AddReference = typeof(StateHasher).GetMethod(nameof(AddObject))!; // The method is declared below.
+    private static readonly MethodInfo AddNumberMethod = typeof(StateHasher).GetMethod(nameof(Add))!; // The method is declared below.
+    private static readonly MethodInfo AddTimeMethod = typeof(StateHasher).GetMethod(nameof(AddTime))!; // The method is declared below.
+    private static readonly MethodInfo AddObjectMethod = typeof(StateHasher).GetMethod(nameof(AddObject))!; // The method is declared below.
 
     private readonly Dictionary<Type, Action<object, StateHasher>> _hashFunctions = [];
     private readonly Dictionary<Type, Delegate> _elementHashFunctions = [];
@@ -65,7 +65,7 @@ internal sealed class StateHasher(HashingRules rules)
             return;
         }
         var type = value.GetType();
-        if (rules.Ignored.Contains(type) || type.Name.Contains("Comparer", StringComparison.Ordinal)) return;
+        if (rules.IgnoredTypes.Contains(type) || type.Name.Contains("Comparer", StringComparison.Ordinal)) return;
         if (++_depth > DepthMax) throw new NotSupportedException($"{type} is nested more than {DepthMax} levels deep; the graph may contain a cycle");
         if (rules.CustomHashers.TryGetValue(type, out var customHasher)) customHasher(value, this);
         else if (value is string text) AddBytes(MemoryMarshal.AsBytes(text.AsSpan()));
@@ -90,7 +90,7 @@ internal sealed class StateHasher(HashingRules rules)
         else
         {
             if (!_elementHashFunctions.TryGetValue(element, out var walk)) _elementHashFunctions.Add(element, walk = CompileElement(element));
-            Loop.ForElementType(element)(array, walk, this);
+            ElementHashLoops.ForElementType(element)(array, walk, this);
         }
     }
 
@@ -114,12 +114,12 @@ internal sealed class StateHasher(HashingRules rules)
         {
             foreach (var field in level.GetFields(Declared).OrderBy(field => field.MetadataToken))
             {
-                if (rules.IgnoredFields.Contains($"{GetNameWithoutArity(level)}.{field.Name}") || rules.Ignored.Contains(field.FieldType)) continue;
+                if (rules.IgnoredFields.Contains($"{GetNameWithoutArity(level)}.{field.Name}") || rules.IgnoredTypes.Contains(field.FieldType)) continue;
                 FieldInfo[] fieldPath = [.. path, field];
-                if (field.FieldType == typeof(Instant)) EmitHashCall(il, [.. fieldPath, typeof(Instant).GetFields(Declared)[0]], AddInstant, isNumber: false);
-                else if (field.FieldType.IsPrimitive || field.FieldType.IsEnum) EmitHashCall(il, fieldPath, AddNumber, isNumber: true);
+                if (field.FieldType == typeof(Instant)) EmitHashCall(il, [.. fieldPath, typeof(Instant).GetFields(Declared)[0]], AddTimeMethod, isNumber: false);
+                else if (field.FieldType.IsPrimitive || field.FieldType.IsEnum) EmitHashCall(il, fieldPath, AddNumberMethod, isNumber: true);
                 else if (field.FieldType.IsValueType) Emit(il, field.FieldType, fieldPath);
-                else EmitHashCall(il, fieldPath, AddReference, isNumber: false);
+                else EmitHashCall(il, fieldPath, AddObjectMethod, isNumber: false);
             }
         }
         if (path.Length == 0) il.Emit(OpCodes.Ret);
@@ -138,12 +138,12 @@ internal sealed class StateHasher(HashingRules rules)
     private static string GetNameWithoutArity(Type type) => type.Name.Split('`')[0];
 
     /// <summary>Provides loops over arrays whose element type is known only at run time.</summary>
-    private static class Loop
+    private static class ElementHashLoops
     {
         private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, StateHasher>> Cache = [];
 
         public static Action<Array, Delegate, StateHasher> ForElementType(Type element) => Cache.GetOrAdd(element, static key =>
-            typeof(Loop).GetMethod(nameof(HashElements), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
+            typeof(ElementHashLoops).GetMethod(nameof(HashElements), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
                 .CreateDelegate<Action<Array, Delegate, StateHasher>>());
 
         private static void HashElements<T>(Array array, Delegate walk, StateHasher hasher)

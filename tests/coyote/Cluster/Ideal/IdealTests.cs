@@ -18,9 +18,9 @@ public class IdealTests
     [InlineData("ideal-loss-data-2", 18)]
     public void Exhaustive_search_of_a_two_node_model_completes_without_violations(string name, long iterations)
     {
-        var suite = new IdealSuites().All.Single(suite => suite.Name == name);
+        var suite = new IdealLinkSuites().All.Single(suite => suite.Name == name);
 
-        var result = suite.Check(suite.ExhaustedWithin);
+        var result = suite.ExploreAndThrowOnFailure(suite.IterationsToExhaustMax);
 
         Assert.True(result.Search?.IsComplete);
         Assert.Equal(iterations, result.Iterations);
@@ -29,7 +29,7 @@ public class IdealTests
     [Fact]
     public void State_hash_covers_every_field_not_ignored_and_uses_relative_times()
     {
-        var hasher = new StateHasher(new HashingRules { Ignored = [typeof(Version)], IgnoredFields = ["Sample._scratch"], CustomHashers = [] });
+        var hasher = new StateHasher(new HashingRules { IgnoredTypes = [typeof(Version)], IgnoredFields = ["Sample._scratch"], CustomHashers = [] });
         var plain = new Sample();
 
         Assert.Equal(HashOf(plain, 0), HashOf(new Sample(), 0));
@@ -54,7 +54,7 @@ public class IdealTests
     {
         var inner = new Sample { Number = 5 };
         var original = new Sample { Inner = inner, Others = { ["a"] = inner, ["b"] = new Sample() }, Pairs = [(inner, 1), (new Sample(), 2)] };
-        var snapshot = new Snapshot<Sample>(original, new SharingRules { IsShared = type => type == typeof(Version) });
+        var snapshot = new ObjectGraphSnapshot<Sample>(original, new ObjectSharingRules { IsShared = type => type == typeof(Version) });
 
         var copy = snapshot.Copy();
         copy.Inner!.Number = 6;
@@ -76,7 +76,7 @@ public class IdealTests
         var sample = new Sample { Number = 3 };
         var holder = new Holder { Call = () => sample.Number };
 
-        var exception = Assert.Throws<NotSupportedException>(() => new Snapshot<Holder>(holder, new SharingRules { IsShared = _ => false }));
+        var exception = Assert.Throws<NotSupportedException>(() => new ObjectGraphSnapshot<Holder>(holder, new ObjectSharingRules { IsShared = _ => false }));
 
         Assert.Contains("Holder", exception.Message, StringComparison.Ordinal);
     }

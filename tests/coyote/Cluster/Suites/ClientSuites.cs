@@ -16,7 +16,7 @@ internal static class ClientSuites
             {
                 OfferSessionRequests(run, 10);
                 run.Explore(80);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "sessions-across-views", GroupSafety, "all nodes agree on the groups, whose members are the clients that joined", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
@@ -24,40 +24,40 @@ internal static class ClientSuites
             {
                 OfferSessionRequests(run, 8);
                 if (run.Choose()) run.OfferCrashAndRestart(40);
-                else run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
+                else run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
                 run.Explore(100);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "slow-and-vanishing-clients", GroupSafety + "; a node that is slowed down by its clients, or whose clients die, does not disrupt other nodes", "all nodes agree on the groups, whose members are the clients that joined",
             new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
-                var view = run.Hosts[0].View;
+                var view = run.Hosts[0].LastRegularView;
                 var isPartitioned = run.Choose();
                 var slow = run.ChooseHost();
                 OfferSessionRequests(run, 5);
-                run.Offer(slow.Position, () => slow.BatchDelay = 30_000_000, run.Choose(30));
-                for (var index = 0; index < Host.SessionCount; index++)
+                run.OfferAction(slow.NodeIndex, () => slow.BatchDelay = 30_000_000, run.Choose(30));
+                for (var index = 0; index < SimulatedHost.SessionCount; index++)
                 {
                     var session = index;
-                    run.Offer(slow.Position, () => slow.EndSession(session), run.Choose(60), () => slow.IsRunning);
+                    run.OfferAction(slow.NodeIndex, () => slow.EndSession(session), run.Choose(60), () => slow.IsRunning);
                 }
-                if (isPartitioned) run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
+                if (isPartitioned) run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
                 else run.OfferTimeJumps(1);
                 run.Explore(100);
-                run.Settle();
+                run.HealAndAwaitConvergence();
                 if (!isPartitioned) run.AssertViewUnchanged(view, $"node {slow.Id} was busy and its clients died");
             }),
         new ClusterSuite(
             "key-rotation", "I15: a key rotation, with each phase completed on all nodes before the next, causes no view change and loses no message", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
-                var view = run.Hosts[0].View;
+                var view = run.Hosts[0].LastRegularView;
                 OfferKeyRotation(run);
                 run.OfferTraffic(6);
                 run.Explore(90);
-                run.Settle();
+                run.HealAndAwaitConvergence();
                 run.AssertViewUnchanged(view, "the cluster key was rotated");
             }),
         new ClusterSuite(
@@ -67,22 +67,22 @@ internal static class ClientSuites
                 OfferKeyRotation(run);
                 run.OfferTraffic(4);
                 if (run.Choose()) run.OfferCrashAndRestart();
-                else run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
+                else run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
                 run.Explore(100);
                 FinishRotation(run);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
     ];
 
-    private static readonly string[] GroupNames = [ClusterTemplate.Group, "b"];
+    private static readonly string[] GroupNames = [ClusterTemplate.DefaultGroupName, "b"];
 
-    private static void OfferSessionRequests(ClusterRun run, int requests)
+    private static void OfferSessionRequests(ClusterIteration run, int requests)
     {
         for (var i = 0; i < requests; i++)
         {
-            var (host, session, group, requestKind) = (run.ChooseHost(), run.Choose(Host.SessionCount), GroupNames[run.Choose(GroupNames.Length)], run.Choose(6));
-            run.Offer(
-                host.Position,
+            var (host, session, group, requestKind) = (run.ChooseHost(), run.Choose(SimulatedHost.SessionCount), GroupNames[run.Choose(GroupNames.Length)], run.Choose(6));
+            run.OfferAction(
+                host.NodeIndex,
                 () =>
                 {
                     switch (requestKind)
@@ -107,7 +107,7 @@ internal static class ClientSuites
     ];
 
     /// <summary>Offers the phases of a key rotation in the documented order: all nodes accept the new key, then all activate it, then all remove the old key.</summary>
-    private static void OfferKeyRotation(ClusterRun run)
+    private static void OfferKeyRotation(ClusterIteration run)
     {
         var step = 0;
         var done = 0;
@@ -116,11 +116,11 @@ internal static class ClientSuites
             foreach (var host in run.Hosts)
             {
                 var phase = number;
-                run.Offer(
-                    host.Position,
+                run.OfferAction(
+                    host.NodeIndex,
                     () =>
                     {
-                        ClusterRun.InstallKeys(host, RotationPhases[phase]);
+                        ClusterIteration.InstallKeys(host, RotationPhases[phase]);
                         if (++done % run.Hosts.Count == 0) step++;
                     },
                     run.Choose(8),
@@ -130,13 +130,13 @@ internal static class ClientSuites
     }
 
     /// <summary>Completes an unfinished key rotation, as an operator would.</summary>
-    private static void FinishRotation(ClusterRun run)
+    private static void FinishRotation(ClusterIteration run)
     {
         foreach (var keys in RotationPhases)
         {
             foreach (var host in run.Hosts)
             {
-                if (host.Keys.Count != 1 || host.Keys[0].Id != RotationPhases[^1][0].Id) ClusterRun.InstallKeys(host, keys);
+                if (host.Keys.Count != 1 || host.Keys[0].Id != RotationPhases[^1][0].Id) ClusterIteration.InstallKeys(host, keys);
             }
         }
     }

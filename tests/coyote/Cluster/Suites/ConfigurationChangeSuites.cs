@@ -16,7 +16,7 @@ internal static class ConfigurationChangeSuites
 
     private static ClusterTemplate CreateTemplate(int nodes) => new() { Options = SplitBrainSuites.WithQuorum(nodes, quorum => quorum) };
 
-    private static void ReconfigureAndPartition(ClusterRun run, int files)
+    private static void ReconfigureAndPartition(ClusterIteration run, int files)
     {
         var first = run.World.GetInitialConfiguration(run.Hosts[0].Id);
         for (var file = 0; file < files; file++)
@@ -30,19 +30,19 @@ internal static class ConfigurationChangeSuites
             };
             foreach (var host in run.Hosts)
             {
-                if (files == 1 || host.Position % files == file || run.Choose()) run.Offer(host.Position, () => host.ReloadConfiguration(next), run.Choose(30), () => host.IsRunning);
+                if (files == 1 || host.NodeIndex % files == file || run.Choose()) run.OfferAction(host.NodeIndex, () => host.ReloadConfiguration(next), run.Choose(30), () => host.IsRunning);
             }
         }
 
         run.OfferTraffic(2);
-        run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1, 1));
-        run.OfferPartitionAndHeal(1, run.Shuffle(0, 1, 1, 1));
+        run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1, 1));
+        run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 1, 1, 1));
         if (run.Choose()) run.OfferCrashAndRestart();
         run.Explore(110);
         run.RunNow(() =>
         {
             foreach (var host in run.Hosts) host.ReloadConfiguration(run.World.GetInitialConfiguration(host.Id));
         });
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 }

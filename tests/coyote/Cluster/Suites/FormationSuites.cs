@@ -18,13 +18,13 @@ internal static class FormationSuites
             "merge-2-2",
             "I7, I10, I33, I37: two rings that discover each other merge despite a lost message, and each ring's group members are announced before their messages are delivered",
             "all four nodes are in one view",
-            new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4), Prepare = world => BeginMerge(world, 2) },
+            new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4), ExtraSetup = world => BeginMerge(world, 2) },
             run =>
             {
                 run.OfferTraffic(4);
                 run.DropDatagram(MergeDatagramKinds[run.Choose(MergeDatagramKinds.Length)], run.Choose(8));
                 run.Explore(80);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
     ];
 
@@ -36,28 +36,28 @@ internal static class FormationSuites
         $"formation-{nodes}",
         "I7 to I12, I29: nodes that start at any time and lose some of their first messages never install two views with the same id, and two disjoint views are never both quorate",
         "all nodes are in one quorate view",
-        new ClusterTemplate { Options = ClusterTemplate.CreateOptions(nodes), IsFormed = false },
+        new ClusterTemplate { Options = ClusterTemplate.CreateOptions(nodes), IsRingFormed = false },
         run =>
         {
             foreach (var host in run.Hosts)
             {
-                run.Offer(
-                    host.Position,
+                run.OfferAction(
+                    host.NodeIndex,
                     () =>
                     {
                         host.Start(hasDisk: true);
-                        host.JoinGroup(0, ClusterTemplate.Group);
+                        host.JoinGroup(0, ClusterTemplate.DefaultGroupName);
                     },
                     run.Choose(3) * run.Choose(20));
             }
             run.OfferTraffic(3);
             for (var i = run.Choose(3); i > 0; i--) run.DropDatagram(FormationDatagramKinds[run.Choose(FormationDatagramKinds.Length)], run.Choose(6));
             run.Explore(StepsPerNode * nodes);
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 
     /// <summary>Partitions off the nodes from position <paramref name="from"/> upward until both partitions have their own ring. Then heals the network and runs until the first node begins the merge.</summary>
-    public static void BeginMerge(World world, int from)
+    public static void BeginMerge(SimulatedCluster world, int from)
     {
         ChangePartition(world, from, 1);
         world.RunTo(world.Now + PartitionDuration);
@@ -65,13 +65,13 @@ internal static class FormationSuites
         if (!world.RunTo(world.Now + MergeTimeout, () => CrashSuites.IsAnyNodeFormingRing(world.Hosts))) throw new InvalidOperationException("the rings did not start to merge");
     }
 
-    private static void ChangePartition(World world, int from, int change)
+    private static void ChangePartition(SimulatedCluster world, int from, int change)
     {
         foreach (var one in world.Hosts)
         {
             foreach (var other in world.Hosts)
             {
-                if (one.Position < from != other.Position < from) world.Network.Cut(one.Position, other.Position, 0, change);
+                if (one.NodeIndex < from != other.NodeIndex < from) world.Network.ChangeLinkBlockCount(one.NodeIndex, other.NodeIndex, 0, change);
             }
         }
     }

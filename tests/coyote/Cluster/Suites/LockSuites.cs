@@ -3,7 +3,7 @@ using Membership.Virtual;
 namespace Membership.Exploration.Cluster.Suites;
 
 /// <summary>Suites in which clients on several nodes contend for a lock while the view changes within the holder's lease. Mutual exclusion is checked by the clients' own clocks.</summary>
-/// <remarks>The invariants are the simulator's (World.Locks.cs). These suites search the orderings of a few events, and also test each grant's fencing token against a <see cref="FencedStore"/>.</remarks>
+/// <remarks>The invariants are the simulator's (SimulatedCluster.Locks.cs). These suites search the orderings of a few events, and also test each grant's fencing token against a <see cref="FencingTokenStore"/>.</remarks>
 internal static class LockSuites
 {
     private const string Safety = "I44, I45: two clients never hold a lock at the same instant by their own clocks, and each holder's fencing token is greater than all earlier ones";
@@ -25,21 +25,21 @@ internal static class LockSuites
         CreateSuite("lock-circle", "when two clients deadlock, exactly one of their requests is rejected, regardless of view changes", CreateDeadlock),
     ];
 
-    private static ClusterSuite CreateSuite(string name, string safety, Action<ClusterRun> script) => new(name, safety, Liveness, new ClusterTemplate { Options = SplitBrainSuites.WithQuorum(3, quorum => quorum) }, script);
+    private static ClusterSuite CreateSuite(string name, string safety, Action<ClusterIteration> script) => new(name, safety, Liveness, new ClusterTemplate { Options = SplitBrainSuites.WithQuorum(3, quorum => quorum) }, script);
 
     /// <summary>Creates one client per node, in an order that the explorer chooses, and lets the first client acquire the lock.</summary>
-    private static ModelLockClient[] StartClients(ClusterRun run)
+    private static ModelLockClient[] StartClients(ClusterIteration run)
     {
         run.World.EnableOperatorCommandCheck();   // No disk is lost and only one partition is quorate at a time, so fencing tokens must increase.
-        var store = new FencedStore();
-        ModelLockClient[] clients = [.. run.Shuffle(0, 1, 2).Select(position => new ModelLockClient(run.World, run.Hosts[position], store))];
+        var store = new FencingTokenStore();
+        ModelLockClient[] clients = [.. run.ShufflePartitions(0, 1, 2).Select(position => new ModelLockClient(run.World, run.Hosts[position], store))];
         run.OnConverged = () => CheckLockIsAvailable(run, clients, new ModelLockClient(run.World, clients[0].Host, store));
         run.RunNow(() => clients[0].RequestLock(LockName));
         run.AdvanceTime(GrantTimeout, () => clients[0].GetHeldMode(LockName) is not null);
         return clients;
     }
 
-    private static void CheckLockIsAvailable(ClusterRun run, ModelLockClient[] clients, ModelLockClient last)
+    private static void CheckLockIsAvailable(ClusterIteration run, ModelLockClient[] clients, ModelLockClient last)
     {
         foreach (var client in clients) client.Stop();
         last.RequestLock(LockName);
@@ -48,20 +48,20 @@ internal static class LockSuites
         last.Stop();
     }
 
-    private static string DescribeLockState(Host host) => host.Node is not { } node ? $"{host.Id} is down"
-        : $"{host.Id} {(node.Locks.EarlierLeasesExpired ? "knows that all earlier leases have expired" : node.Locks.IsLive ? "is waiting for earlier leases to expire" : "has no lock table")} and lists ({string.Join(", ", node.Locks.Entries)})";
+    private static string DescribeLockState(SimulatedHost host) => host.Node is not { } node ? $"{host.Id} is down"
+        : $"{host.Id} {(node.Locks.EarlierLeasesExpired ? "knows that all earlier leases have expired" : node.Locks.HasCurrentTableInPrimaryView ? "is waiting for earlier leases to expire" : "has no lock table")} and lists ({string.Join(", ", node.Locks.Entries)})";
 
     /// <summary>Offers an action in which the client, if it holds the lock, releases it and requests it again.</summary>
-    private static void OfferReleaseAndRequest(this ClusterRun run, ModelLockClient client) => run.Offer(
-        client.Host.Position,
+    private static void OfferReleaseAndRequest(this ClusterIteration run, ModelLockClient client) => run.OfferAction(
+        client.Host.NodeIndex,
         () =>
         {
             client.ReleaseLock(LockName);
             client.RequestLock(LockName);
         },
-        run.Steps, () => !client.IsFrozen && client.GetHeldMode(LockName) is not null, "release and request again");
+        run.ExploredStepCount, () => !client.IsFrozen && client.GetHeldMode(LockName) is not null, "release and request again");
 
-    private static void PartitionRepeatedly(ClusterRun run)
+    private static void PartitionRepeatedly(ClusterIteration run)
     {
         var clients = StartClients(run);
         run.RunNow(() => clients[1].RequestLock(LockName));
@@ -75,10 +75,10 @@ internal static class LockSuites
 
         if (run.Choose()) run.RunNow(run.Heal);
         run.Explore(12);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void FreezeHolder(ClusterRun run)
+    private static void FreezeHolder(ClusterIteration run)
     {
         var clients = StartClients(run);
         run.RunNow(() => clients[1].RequestLock(LockName));
@@ -86,68 +86,68 @@ internal static class LockSuites
         {
             var length = (1 + run.Choose(20)) * 100_000_000L;   // From 0.1 s to 2 s, which is long enough for another client to get the lock.
             var (client, freezeTarget) = (clients[run.Choose(2)], run.Choose(3));
-            if (freezeTarget != 1) run.Offer(client.Host.Position, () => client.Freeze(length), run.Steps);
-            if (freezeTarget != 0) run.Offer(client.Host.Position, () => client.Host.Pause(length), run.Steps);
+            if (freezeTarget != 1) run.OfferAction(client.Host.NodeIndex, () => client.Freeze(length), run.ExploredStepCount);
+            if (freezeTarget != 0) run.OfferAction(client.Host.NodeIndex, () => client.Host.PauseDaemon(length), run.ExploredStepCount);
             run.Explore(15);
             if (run.Choose()) run.AdvanceByChosenTime();
-            if (run.Choose()) run.Offer(run.Hosts.Count, () => run.Isolate(client.Host), run.Steps);
+            if (run.Choose()) run.OfferAction(run.Hosts.Count, () => run.Isolate(client.Host), run.ExploredStepCount);
             run.Explore(10);
             run.AdvanceByChosenTime();
         }
 
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
     /// <summary>Two clients request the lock while the holder releases it. A message from one of them is lost and its node is then isolated, so that each partition has a different wait queue.</summary>
-    private static void GrantDuringViewChange(ClusterRun run)
+    private static void GrantDuringViewChange(ClusterIteration run)
     {
         var clients = StartClients(run);
         var isolated = clients[1 + run.Choose(2)];
         var lost = run.Choose(3);
         foreach (var host in run.Hosts)
         {
-            if (host != isolated.Host) run.DropDatagram(DatagramKind.Data, lost, host.Position);
+            if (host != isolated.Host) run.DropDatagram(DatagramKind.Data, lost, host.NodeIndex);
         }
 
-        run.Offer(clients[0].Host.Position, () => clients[0].ReleaseLock(LockName), run.Steps + run.Choose(6));
-        foreach (var client in clients[1..]) run.Offer(client.Host.Position, () => client.RequestLock(LockName), run.Steps + run.Choose(6));
+        run.OfferAction(clients[0].Host.NodeIndex, () => clients[0].ReleaseLock(LockName), run.ExploredStepCount + run.Choose(6));
+        foreach (var client in clients[1..]) run.OfferAction(client.Host.NodeIndex, () => client.RequestLock(LockName), run.ExploredStepCount + run.Choose(6));
         run.RunWithinSteps(30, run.Hosts.Count, () => run.Isolate(isolated.Host));
         run.Explore(15);
         run.AdvanceByChosenTime();
         run.Explore(15);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void RestartAll(ClusterRun run)
+    private static void RestartAll(ClusterIteration run)
     {
         var clients = StartClients(run);
         run.RunNow(() => clients[1].RequestLock(LockName));
-        foreach (var host in run.Hosts) run.Offer(host.Position, () => run.Crash(host), run.Steps, () => host.IsRunning, "crash");
+        foreach (var host in run.Hosts) run.OfferAction(host.NodeIndex, () => run.Crash(host), run.ExploredStepCount, () => host.IsRunning, "crash");
         run.Explore(12);
         foreach (var host in run.Hosts) run.RunNow(() => run.Crash(host), "crash");
         run.AfterEachStep = () => CheckNoEarlierLockSurvives(run);
         run.AdvanceByChosenTime();
-        foreach (var host in run.Hosts) run.Offer(host.Position, () => host.Start(hasDisk: true), run.Steps + run.Choose(10), () => !host.IsRunning, "start");
+        foreach (var host in run.Hosts) run.OfferAction(host.NodeIndex, () => host.Start(hasDisk: true), run.ExploredStepCount + run.Choose(10), () => !host.IsRunning, "start");
         run.Explore(40);
         run.AdvanceByChosenTime();
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void CheckNoEarlierLockSurvives(ClusterRun run)
+    private static void CheckNoEarlierLockSurvives(ClusterIteration run)
     {
         foreach (var host in run.Hosts)
         {
-            if (host.Node is not { Locks.IsLive: true } node) continue;
+            if (host.Node is not { Locks.HasCurrentTableInPrimaryView: true } node) continue;
             foreach (var entry in node.Locks.Entries)
             {
                 var owner = run.Hosts.First(other => other.Id == entry.Session.Node);
-                run.Assert(entry.Session.Incarnation == owner.IncarnationId.Short, $"I46: node {host.Id} still lists {entry} after all daemons crashed");
+                run.Assert(entry.Session.Incarnation == owner.IncarnationId.ShortId, $"I46: node {host.Id} still lists {entry} after all daemons crashed");
             }
         }
     }
 
     /// <summary>One node misses the grant, and the node that saw it restarts and forgets it. Those two then form a view while the holder is partitioned.</summary>
-    private static void LoseRecordOfGrant(ClusterRun run)
+    private static void LoseRecordOfGrant(ClusterIteration run)
     {
         var clients = StartClients(run);
         var (holder, forgetful, absent) = (clients[0], clients[1], clients[2]);
@@ -155,52 +155,52 @@ internal static class LockSuites
         if (run.Choose()) run.RunNow(() => holder.ReleaseLock(LockName));
         run.RunWithinSteps(12, run.Hosts.Count, () => run.Isolate(absent.Host));
         run.AdvanceByChosenTime();
-        run.Offer(holder.Host.Position, () => holder.RequestLock(LockName), run.Steps, () => holder.GetHeldMode(LockName) is null);
+        run.OfferAction(holder.Host.NodeIndex, () => holder.RequestLock(LockName), run.ExploredStepCount, () => holder.GetHeldMode(LockName) is null);
         run.Explore(12);
         run.AdvanceByChosenTime();
-        run.Offer(forgetful.Host.Position, () => run.Crash(forgetful.Host), run.Steps);
-        run.Offer(run.Hosts.Count, () => run.Isolate(holder.Host), run.Steps);
+        run.OfferAction(forgetful.Host.NodeIndex, () => run.Crash(forgetful.Host), run.ExploredStepCount);
+        run.OfferAction(run.Hosts.Count, () => run.Isolate(holder.Host), run.ExploredStepCount);
         run.Explore(12);
-        run.Offer(forgetful.Host.Position, () => forgetful.Host.Start(hasDisk: true), run.Steps, () => !forgetful.Host.IsRunning);
-        run.Offer(absent.Host.Position, () => absent.RequestLock(LockName), run.Steps);
+        run.OfferAction(forgetful.Host.NodeIndex, () => forgetful.Host.Start(hasDisk: true), run.ExploredStepCount, () => !forgetful.Host.IsRunning);
+        run.OfferAction(absent.Host.NodeIndex, () => absent.RequestLock(LockName), run.ExploredStepCount);
         run.Explore(20);
         run.AdvanceByChosenTime();
         run.Explore(12);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
     /// <summary>Isolates a node briefly. In the resulting view of all nodes, earlier leases have not expired yet, so the cluster must remember a release that happens in it.</summary>
-    private static void IsolateBriefly(ClusterRun run, Host missed)
+    private static void IsolateBriefly(ClusterIteration run, SimulatedHost missed)
     {
         run.RunNow(() => run.Isolate(missed));
-        run.AdvanceTime(GrantTimeout, () => run.Hosts.Any(host => host.View?.Members.Count == 2));
+        run.AdvanceTime(GrantTimeout, () => run.Hosts.Any(host => host.LastRegularView?.Members.Count == 2));
         run.RunNow(run.Heal);
-        run.AdvanceTime(GrantTimeout, () => run.Hosts.All(host => host.View?.Members.Count == 3 && host.Node is { Locks.IsLive: true }));
+        run.AdvanceTime(GrantTimeout, () => run.Hosts.All(host => host.LastRegularView?.Members.Count == 3 && host.Node is { Locks.HasCurrentTableInPrimaryView: true }));
     }
 
-    private static void CreateDeadlock(ClusterRun run)
+    private static void CreateDeadlock(ClusterIteration run)
     {
         var clients = StartClients(run);
         var (one, other) = (clients[0], clients[1]);
         run.RunNow(() => other.RequestLock(SecondLockName));
         run.AdvanceTime(GrantTimeout, () => other.GetHeldMode(SecondLockName) is not null);
         var isolated = run.ChooseHost();
-        if (run.Choose()) run.Offer(run.Hosts.Count, () => run.Isolate(isolated), run.Steps);
-        run.RunWithinSteps(10, one.Host.Position, () => one.RequestLock(SecondLockName));
-        run.RunWithinSteps(10, other.Host.Position, () => other.RequestLock(LockName));
+        if (run.Choose()) run.OfferAction(run.Hosts.Count, () => run.Isolate(isolated), run.ExploredStepCount);
+        run.RunWithinSteps(10, one.Host.NodeIndex, () => one.RequestLock(SecondLockName));
+        run.RunWithinSteps(10, other.Host.NodeIndex, () => other.RequestLock(LockName));
         run.Explore(10);
         run.AdvanceByChosenTime();
         var end = run.OnConverged;
         run.OnConverged = () =>
         {
             // A partitioned client loses its lock. In that case there is no deadlock, and the other client may hold both locks.
-            run.AdvanceTime(GrantTimeout, () => one.DeadlockRejections + other.DeadlockRejections > 0 || HasBoth(one) || HasBoth(other));
-            run.Assert(one.DeadlockRejections + other.DeadlockRejections > 0 || HasBoth(one) || HasBoth(other), "L9: two clients are deadlocked, but neither request was rejected");
+            run.AdvanceTime(GrantTimeout, () => one.DeadlockRejections + other.DeadlockRejections > 0 || HoldsBothLocks(one) || HoldsBothLocks(other));
+            run.Assert(one.DeadlockRejections + other.DeadlockRejections > 0 || HoldsBothLocks(one) || HoldsBothLocks(other), "L9: two clients are deadlocked, but neither request was rejected");
             run.Assert(one.DeadlockRejections + other.DeadlockRejections < 2, "S16: the requests of both deadlocked clients were rejected, instead of one");
             end?.Invoke();
         };
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static bool HasBoth(ModelLockClient client) => client.GetHeldMode(LockName) is not null && client.GetHeldMode(SecondLockName) is not null;
+    private static bool HoldsBothLocks(ModelLockClient client) => client.GetHeldMode(LockName) is not null && client.GetHeldMode(SecondLockName) is not null;
 }

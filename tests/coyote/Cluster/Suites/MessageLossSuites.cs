@@ -33,28 +33,28 @@ internal static class MessageLossSuites
                 run.OfferTraffic(4);
                 run.DropDatagram(run.Choose() ? DatagramKind.Leave : DatagramKind.Leaving, run.Choose(3));
                 run.DropDatagram(DatagramKind.Leave, run.Choose(4));
-                run.Offer(leaver.Position, () => { leaver.Leave(); isLeaveRequested = true; }, run.Choose(20));
+                run.OfferAction(leaver.NodeIndex, () => { leaver.LeaveCluster(); isLeaveRequested = true; }, run.Choose(20));
                 run.Explore(ScenarioActions.DefaultSteps);
                 if (isLeaveRequested) CheckNodeHasLeft(run, leaver);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "copies-and-overtaking", "I2, I16, I17, I20: duplicated and reordered datagrams have no effect", Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
-                run.ReorderWindow = 90_000_000;
+                run.ReorderWindowNs = 90_000_000;
                 run.OfferTraffic(7);
                 for (var i = 0; i < 4; i++)
                 {
                     var number = run.Choose(4);
-                    run.Offer(run.Hosts.Count, () => run.Duplicate(number), run.Choose(ScenarioActions.DefaultSteps));
+                    run.OfferAction(run.Hosts.Count, () => run.DuplicateDatagram(number), run.Choose(ScenarioActions.DefaultSteps));
                 }
                 run.Explore(80);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
     ];
 
-    private static void CheckNodeHasLeft(ClusterRun run, Host leaver)
+    private static void CheckNodeHasLeft(ClusterIteration run, SimulatedHost leaver)
     {
         run.AdvanceTime(LeaveTimeout);
         run.Assert(!leaver.IsRunning, $"D16: node {leaver.Id} is still running {LeaveTimeout / 1_000_000} ms after it was asked to leave");
@@ -62,7 +62,7 @@ internal static class MessageLossSuites
         foreach (var host in run.Hosts)
         {
             if (host == leaver) continue;
-            run.Assert(host.View is { } view && view.Members.All(member => member.Node != leaver.Id), $"D16: node {leaver.Id} has left, but {RemovalTimeout / 1_000_000} ms later it is still a member of view {host.View?.Id} on node {host.Id}");
+            run.Assert(host.LastRegularView is { } view && view.Members.All(member => member.Node != leaver.Id), $"D16: node {leaver.Id} has left, but {RemovalTimeout / 1_000_000} ms later it is still a member of view {host.LastRegularView?.Id} on node {host.Id}");
         }
     }
 
@@ -71,10 +71,10 @@ internal static class MessageLossSuites
         run =>
         {
             run.OfferTraffic(6);
-            run.DropOneOrTwo(kind, among);
+            run.DropOneOrTwoDatagrams(kind, among);
             if (run.Choose()) run.OfferTimeJumps(1);
             run.Explore(80);
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 
     /// <summary>Creates a suite that drops messages during a view change, which it triggers by a partition or by a crash and restart.</summary>
@@ -83,10 +83,10 @@ internal static class MessageLossSuites
         run =>
         {
             run.OfferTraffic(4);
-            run.DropOneOrTwo(kind, among);
+            run.DropOneOrTwoDatagrams(kind, among);
             if (run.Choose()) run.OfferCrashAndRestart(20);
-            else run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
+            else run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
             run.Explore(80);
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 }

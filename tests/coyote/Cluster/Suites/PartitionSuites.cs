@@ -19,10 +19,10 @@ internal static class PartitionSuites
             run =>
             {
                 run.OfferTraffic(5);
-                run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 0, 1));
-                run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1, 1));
+                run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 0, 1));
+                run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1, 1));
                 run.Explore(100);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "one-way-cuts", "I7 to I15: under one-way link failures, nodes form only views that all their members agree on", Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
@@ -32,17 +32,17 @@ internal static class PartitionSuites
                 for (var i = 1 + run.Choose(2); i > 0; i--) OfferOneWayLinkFailure(run);
                 run.OfferTimeJumps(2);
                 run.Explore(80);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "partition-and-crash", Safety, Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 run.OfferTraffic(5);
-                run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
+                run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
                 run.OfferCrashAndRestart();
                 run.Explore(90);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "large-messages", "I5, I40: a message that spans several frames is delivered whole or not at all, and no later message of its sender overtakes it, even if the view changes between two frames",
@@ -53,22 +53,22 @@ internal static class PartitionSuites
                 {
                     var (host, bytes, isGroup) = (run.ChooseHost(), 2000 + (run.Choose(8) * 2500), run.Choose());
                     var level = run.Choose() ? Totem.DeliveryLevel.Safe : Totem.DeliveryLevel.Agreed;
-                    run.Offer(
-                        host.Position,
+                    run.OfferAction(
+                        host.NodeIndex,
                         () =>
                         {
                             if (isGroup) run.SendToGroups(host, level, 0, bytes);
-                            else run.Submit(host, level, bytes);
-                            run.Submit(host, level);
+                            else run.SendRingMessage(host, level, bytes);
+                            run.SendRingMessage(host, level);
                         },
                         run.Choose(25),
                         () => host.IsRunning);
                 }
                 run.DropDatagram(DatagramKind.Data, run.Choose(30));
                 if (run.Choose()) run.OfferCrashAndRestart(40);
-                else run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
+                else run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
                 run.Explore(100);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
     ];
 
@@ -77,18 +77,18 @@ internal static class PartitionSuites
         run =>
         {
             run.OfferTraffic(5);
-            run.OfferPartitionAndHeal(times, run.Shuffle([.. partitions]));
+            run.OfferPartitionAndHeal(times, run.ShufflePartitions([.. partitions]));
             run.Explore(90);
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 
-    private static void OfferOneWayLinkFailure(ClusterRun run)
+    private static void OfferOneWayLinkFailure(ClusterIteration run)
     {
         var from = run.ChooseHost();
-        var to = run.Hosts[(from.Position + 1 + run.Choose(run.Hosts.Count - 1)) % run.Hosts.Count];
+        var to = run.Hosts[(from.NodeIndex + 1 + run.Choose(run.Hosts.Count - 1)) % run.Hosts.Count];
         var isCut = false;
         var at = run.Choose(40);
-        run.Offer(to.Position, () => { run.SetPathBlocked(from.Position, to.Position, true); isCut = true; }, at);
-        run.Offer(to.Position, () => run.SetPathBlocked(from.Position, to.Position, false), at + run.Choose(40), () => isCut);
+        run.OfferAction(to.NodeIndex, () => { run.SetPathBlocked(from.NodeIndex, to.NodeIndex, true); isCut = true; }, at);
+        run.OfferAction(to.NodeIndex, () => run.SetPathBlocked(from.NodeIndex, to.NodeIndex, false), at + run.Choose(40), () => isCut);
     }
 }

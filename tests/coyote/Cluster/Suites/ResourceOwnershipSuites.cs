@@ -18,7 +18,7 @@ internal static class ResourceOwnershipSuites
     private const string FailoverResource = "address";
 
     /// <summary>The name of the resource that an operator stops permanently in <c>owner-and-operators</c>.</summary>
-    private const string OperatorResource = "service";
+    private const string OperatorStoppedResource = "service";
 
     /// <summary>The time allowed for a resource to start, in nanoseconds. It exceeds the wait for earlier leases to expire.</summary>
     private const long StartTimeout = 1_500_000_000;
@@ -61,39 +61,39 @@ internal static class ResourceOwnershipSuites
 
     private static ClusterTemplate CreateTemplate(int nodes, Func<QuorumOptions, QuorumOptions>? settings = null) => new()
     {
-        Options = SplitBrainSuites.WithQuorum(nodes, settings ?? (quorum => quorum)) with { Resources = [new ResourceSpec(FailoverResource, "ip", "{}"), new ResourceSpec(OperatorResource, "process", "{}")] },
-        Prepare = StopAll,
+        Options = SplitBrainSuites.WithQuorum(nodes, settings ?? (quorum => quorum)) with { Resources = [new ResourceSpec(FailoverResource, "ip", "{}"), new ResourceSpec(OperatorStoppedResource, "process", "{}")] },
+        ExtraSetup = StopAllResources,
     };
 
     /// <summary>Stops all resources before the snapshot. A keeper that holds a resource has a pending callback for its lease expiry, and callbacks cannot be copied.</summary>
-    private static void StopAll(World world)
+    private static void StopAllResources(SimulatedCluster world)
     {
-        foreach (var name in new[] { FailoverResource, OperatorResource }) world.Hosts[0].Operate(new Operation.Act(name, ResourceAction.Stop, default));
+        foreach (var name in new[] { FailoverResource, OperatorStoppedResource }) world.Hosts[0].SubmitOperatorCommand(new Operation.Act(name, ResourceAction.Stop, default));
         world.RunTo(world.Now + StopTime);
     }
 
     /// <summary>Starts the resource on a node that the explorer chooses and returns that node. From here on, single ownership is checked after each step.</summary>
-    private static Host StartOnChosenNode(ClusterRun run)
+    private static SimulatedHost StartResourceOnChosenNode(ClusterIteration run)
     {
         run.AfterEachStep = () => CheckSingleOwner(run);
-        run.OnConverged = () => run.Hosts[0].Operate(new Operation.Act(OperatorResource, ResourceAction.Start, default));
+        run.OnConverged = () => run.Hosts[0].SubmitOperatorCommand(new Operation.Act(OperatorStoppedResource, ResourceAction.Start, default));
         var owner = run.ChooseHost();
-        StartOn(run, owner);
+        StartResourceOn(run, owner);
         return owner;
     }
 
     /// <summary>Starts the resource on a node and then clears the move constraint. A node that forgot that the resource is running would therefore start it elsewhere.</summary>
-    private static void StartOn(ClusterRun run, Host owner)
+    private static void StartResourceOn(ClusterIteration run, SimulatedHost owner)
     {
-        run.RunNow(() => owner.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, owner.Id)));
-        run.RunNow(() => owner.Operate(new Operation.Act(FailoverResource, ResourceAction.Start, default)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, owner.Id)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Start, default)));
         run.AdvanceTime(StartTimeout, () => owner.HoldsResource(FailoverResource));
-        run.RunNow(() => owner.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, default)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, default)));
     }
 
-    private static void CheckSingleOwner(ClusterRun run)
+    private static void CheckSingleOwner(ClusterIteration run)
     {
-        Host? owner = null;
+        SimulatedHost? owner = null;
         foreach (var host in run.Hosts)
         {
             if (!host.HoldsResource(FailoverResource)) continue;
@@ -102,9 +102,9 @@ internal static class ResourceOwnershipSuites
         }
     }
 
-    private static void IsolateNodesInTurn(ClusterRun run)
+    private static void IsolateNodesInTurn(ClusterIteration run)
     {
-        StartOnChosenNode(run);
+        StartResourceOnChosenNode(run);
         for (var remaining = 2 + run.Choose(2); remaining > 0; remaining--)
         {
             var isolated = run.ChooseHost();
@@ -114,15 +114,15 @@ internal static class ResourceOwnershipSuites
 
         if (run.Choose()) run.RunNow(run.Heal);
         run.Explore(12);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void FailPassiveNode(ClusterRun run)
+    private static void FailPassiveNode(ClusterIteration run)
     {
-        var owner = StartOnChosenNode(run);
-        var starts = run.Hosts.Sum(host => host.ResourceStarts);
-        var other = run.Hosts[(owner.Position + 1 + run.Choose(run.Hosts.Count - 1)) % run.Hosts.Count];
-        if (run.Choose()) run.RunWithinSteps(15, other.Position, () => run.Crash(other));
+        var owner = StartResourceOnChosenNode(run);
+        var starts = run.Hosts.Sum(host => host.ResourceStartCount);
+        var other = run.Hosts[(owner.NodeIndex + 1 + run.Choose(run.Hosts.Count - 1)) % run.Hosts.Count];
+        if (run.Choose()) run.RunWithinSteps(15, other.NodeIndex, () => run.Crash(other));
         else run.RunWithinSteps(15, run.Hosts.Count, () => run.Isolate(other));
         run.AdvanceTime(StartTimeout);
         run.RunNow(run.Heal);
@@ -130,82 +130,82 @@ internal static class ResourceOwnershipSuites
         var onConverged = run.OnConverged;
         run.OnConverged = () =>
         {
-            var hasStayed = owner.HoldsResource(FailoverResource) && run.Hosts.Sum(host => host.ResourceStarts) == starts;
+            var hasStayed = owner.HoldsResource(FailoverResource) && run.Hosts.Sum(host => host.ResourceStartCount) == starts;
             run.Assert(hasStayed, $"BREAK: {FailoverResource} was interrupted on node {owner.Id}, although the only event was a temporary outage of node {other.Id}");
             onConverged?.Invoke();
         };
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void RepartitionFiveNodes(ClusterRun run)
+    private static void RepartitionFiveNodes(ClusterIteration run)
     {
-        StartOnChosenNode(run);
+        StartResourceOnChosenNode(run);
         for (var remaining = 2 + run.Choose(2); remaining > 0; remaining--)
         {
-            var partitions = run.Shuffle(0, 0, 0, 1, 1);
+            var partitions = run.ShufflePartitions(0, 0, 0, 1, 1);
             run.RunWithinSteps(12, run.Hosts.Count, () => run.Partition(partitions));
             run.AdvanceByChosenTime();
         }
 
         run.Explore(12);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void RestartWithinLease(ClusterRun run)
+    private static void RestartWithinLease(ClusterIteration run)
     {
-        var owner = StartOnChosenNode(run);
+        var owner = StartResourceOnChosenNode(run);
         for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
         {
             var (host, isPowerLoss) = (run.Choose() ? owner : run.ChooseHost(), run.Choose());
             var isDown = false;
-            run.Offer(host.Position, () => { run.Crash(host, isPowerLoss); isDown = true; }, run.Steps, () => host.IsRunning);
+            run.OfferAction(host.NodeIndex, () => { run.Crash(host, isPowerLoss); isDown = true; }, run.ExploredStepCount, () => host.IsRunning);
             run.Explore(12);
             run.AdvanceByChosenTime();
             if (run.Choose())
             {
                 var isolated = run.ChooseHost();
-                run.Offer(run.Hosts.Count, () => run.Isolate(isolated), run.Steps);
+                run.OfferAction(run.Hosts.Count, () => run.Isolate(isolated), run.ExploredStepCount);
             }
 
-            run.Offer(host.Position, () => host.Start(hasDisk: true), run.Steps, () => isDown && !host.IsRunning);
+            run.OfferAction(host.NodeIndex, () => host.Start(hasDisk: true), run.ExploredStepCount, () => isDown && !host.IsRunning);
             run.Explore(15);
             run.AdvanceByChosenTime();
         }
 
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
     /// <summary>One node misses the start of the resource, and the node that saw it restarts and forgets it. Those two then form a view while the owner is partitioned.</summary>
-    private static void LoseRecordOfOwner(ClusterRun run)
+    private static void LoseRecordOfOwner(ClusterIteration run)
     {
         run.AfterEachStep = () => CheckSingleOwner(run);
         run.OnConverged = () => StartAllResources(run);
-        var order = run.Shuffle(0, 1, 2);
+        var order = run.ShufflePartitions(0, 1, 2);
         var (owner, forgetful, absent) = (run.Hosts[order[0]], run.Hosts[order[1]], run.Hosts[order[2]]);
         run.RunNow(() => run.Isolate(absent));
-        run.AdvanceTime(StartTimeout, () => owner.View?.Members.Count == 2);
+        run.AdvanceTime(StartTimeout, () => owner.LastRegularView?.Members.Count == 2);
         run.AdvanceByChosenTime();
-        StartOn(run, owner);
-        run.Offer(forgetful.Position, () => run.Crash(forgetful), run.Steps);
-        run.Offer(run.Hosts.Count, () => run.Isolate(owner), run.Steps);
+        StartResourceOn(run, owner);
+        run.OfferAction(forgetful.NodeIndex, () => run.Crash(forgetful), run.ExploredStepCount);
+        run.OfferAction(run.Hosts.Count, () => run.Isolate(owner), run.ExploredStepCount);
         run.Explore(12);
-        run.Offer(forgetful.Position, () => forgetful.Start(hasDisk: true), run.Steps, () => !forgetful.IsRunning);
-        run.Offer(absent.Position, () => absent.Operate(new Operation.Act(FailoverResource, ResourceAction.Start, default)), run.Steps);
+        run.OfferAction(forgetful.NodeIndex, () => forgetful.Start(hasDisk: true), run.ExploredStepCount, () => !forgetful.IsRunning);
+        run.OfferAction(absent.NodeIndex, () => absent.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Start, default)), run.ExploredStepCount);
         run.Explore(20);
         run.AdvanceByChosenTime();
         run.Explore(12);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void StartAllResources(ClusterRun run)
+    private static void StartAllResources(ClusterIteration run)
     {
-        foreach (var name in new[] { FailoverResource, OperatorResource }) run.Hosts[0].Operate(new Operation.Act(name, ResourceAction.Start, default));
+        foreach (var name in new[] { FailoverResource, OperatorStoppedResource }) run.Hosts[0].SubmitOperatorCommand(new Operation.Act(name, ResourceAction.Start, default));
     }
 
     /// <summary>Changes the view just as its members confirm that earlier leases have expired. In the next view the owner may be back, or another node may be missing.</summary>
-    private static void ChangeViewDuringExpiryConfirmation(ClusterRun run)
+    private static void ChangeViewDuringExpiryConfirmation(ClusterIteration run)
     {
-        var owner = StartOnChosenNode(run);
+        var owner = StartResourceOnChosenNode(run);
         run.RunNow(() => run.Isolate(owner));
         run.AdvanceTime(StartTimeout, () => IsAnyNodeAboutToConfirmExpiry(run));
         for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
@@ -216,16 +216,16 @@ internal static class ResourceOwnershipSuites
         }
 
         run.Explore(12);
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void HealOrIsolate(ClusterRun run, Host isolated, bool isHealed)
+    private static void HealOrIsolate(ClusterIteration run, SimulatedHost isolated, bool isHealed)
     {
         if (isHealed) run.Heal();
         else run.Isolate(isolated);
     }
 
-    private static bool IsAnyNodeAboutToConfirmExpiry(ClusterRun run)
+    private static bool IsAnyNodeAboutToConfirmExpiry(ClusterIteration run)
     {
         foreach (var host in run.Hosts)
         {
@@ -235,29 +235,29 @@ internal static class ResourceOwnershipSuites
         return false;
     }
 
-    private static void PauseOwner(ClusterRun run)
+    private static void PauseOwner(ClusterIteration run)
     {
-        var owner = StartOnChosenNode(run);
+        var owner = StartResourceOnChosenNode(run);
         for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
         {
             var length = (1 + run.Choose(20)) * 50_000_000L;
-            run.Offer(owner.Position, () => owner.Pause(length), run.Steps, () => owner.IsRunning);
+            run.OfferAction(owner.NodeIndex, () => owner.PauseDaemon(length), run.ExploredStepCount, () => owner.IsRunning);
             run.Explore(15);
             if (run.Choose()) run.AdvanceByChosenTime();
-            if (run.Choose()) run.Offer(run.Hosts.Count, () => run.Isolate(owner), run.Steps);
+            if (run.Choose()) run.OfferAction(run.Hosts.Count, () => run.Isolate(owner), run.ExploredStepCount);
             run.Explore(10);
             run.AdvanceByChosenTime();
         }
 
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
     /// <summary>An operator stops a resource through any node while the network partitions. Once a primary view has accepted the command, it must never be forgotten.</summary>
-    private static void StopResourceDuringPartitions(ClusterRun run)
+    private static void StopResourceDuringPartitions(ClusterIteration run)
     {
-        var owner = StartOnChosenNode(run);
-        run.RunNow(() => owner.Operate(new Operation.Act(OperatorResource, ResourceAction.Start, default)));
-        run.AdvanceTime(StartTimeout, () => run.Hosts.Any(host => host.HoldsResource(OperatorResource)));
+        var owner = StartResourceOnChosenNode(run);
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(OperatorStoppedResource, ResourceAction.Start, default)));
+        run.AdvanceTime(StartTimeout, () => run.Hosts.Any(host => host.HoldsResource(OperatorStoppedResource)));
         var newest = default((LogPosition, bool));
         run.AfterEachStep = () =>
         {
@@ -270,43 +270,43 @@ internal static class ResourceOwnershipSuites
             StartAllResources(run);
         };
         var commandHost = run.ChooseHost();
-        run.Offer(commandHost.Position, () => commandHost.Operate(new Operation.Act(OperatorResource, ResourceAction.Stop, default)), run.Steps);
+        run.OfferAction(commandHost.NodeIndex, () => commandHost.SubmitOperatorCommand(new Operation.Act(OperatorStoppedResource, ResourceAction.Stop, default)), run.ExploredStepCount);
         for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
         {
             var (target, isolated) = (run.ChooseHost(), run.ChooseHost());
-            run.Offer(target.Position, () => target.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, target.Id)), run.Steps);
-            run.Offer(run.Hosts.Count, () => run.Isolate(isolated), run.Steps);
+            run.OfferAction(target.NodeIndex, () => target.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, target.Id)), run.ExploredStepCount);
+            run.OfferAction(run.Hosts.Count, () => run.Isolate(isolated), run.ExploredStepCount);
             run.Explore(15);
             run.AdvanceByChosenTime();
         }
 
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
-    private static void CheckStopCommandIsKept(ClusterRun run, ref (LogPosition Place, bool IsStopped) newest)
+    private static void CheckStopCommandIsKept(ClusterIteration run, ref (LogPosition Place, bool IsStopped) newest)
     {
         foreach (var host in run.Hosts)
         {
             if (host.Node is not { Resources: { IsPrimary: true } state } || !state.Place.IsAfter(newest.Place)) continue; // A partitioned node keeps reporting its last known state.
-            var isStopped = state.Resources.First(resource => resource.Spec.Name == OperatorResource).IsStopped;
-            if (newest.IsStopped && !isStopped) run.Assert(false, $"OPERATOR: node {host.Id} has forgotten the command to stop {OperatorResource}, which a primary view had accepted");
+            var isStopped = state.Resources.First(resource => resource.Spec.Name == OperatorStoppedResource).IsStopped;
+            if (newest.IsStopped && !isStopped) run.Assert(false, $"OPERATOR: node {host.Id} has forgotten the command to stop {OperatorStoppedResource}, which a primary view had accepted");
             newest = (state.Place, isStopped);
         }
     }
 
     /// <summary>Operators send commands through all nodes while the cluster splits into two non-quorate halves. The halves then merge.</summary>
-    private static void SplitIntoMinorities(ClusterRun run)
+    private static void SplitIntoMinorities(ClusterIteration run)
     {
-        StartOnChosenNode(run);
+        StartResourceOnChosenNode(run);
         NodeLogEvent? divergence = null;
         run.World.LogEventReported = (_, fact) => divergence ??= fact as NodeLogEvent.TablesDiverged;
         run.AfterEachStep = () =>
         {
             CheckSingleOwner(run);
-            if (divergence is not null) run.Assert(false, $"I42: {Describe.Format(divergence, run.World.Nodes)}");
+            if (divergence is not null) run.Assert(false, $"I42: {NodeEventFormatter.Format(divergence, run.World.Nodes)}");
         };
-        foreach (var host in run.Hosts) run.Offer(host.Position, () => host.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, host.Id)), run.Steps + run.Choose(10));
-        var partitions = run.Shuffle(0, 0, 1, 1);
+        foreach (var host in run.Hosts) run.OfferAction(host.NodeIndex, () => host.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, host.Id)), run.ExploredStepCount + run.Choose(10));
+        var partitions = run.ShufflePartitions(0, 0, 1, 1);
         var lost = run.Choose(4);
         for (var position = 0; position < partitions.Length; position++)
         {
@@ -316,30 +316,30 @@ internal static class ResourceOwnershipSuites
         run.RunWithinSteps(20, run.Hosts.Count, () => run.Partition(partitions));
         run.Explore(20);
         run.AdvanceByChosenTime();
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 
     /// <summary>Splits the cluster into halves, one of which gets the witness's vote. Then that half splits further, a node loses power, or a node loses its connection to the witness.</summary>
-    private static void MoveWitnessVote(ClusterRun run)
+    private static void MoveWitnessVote(ClusterIteration run)
     {
-        run.World.History.HasContinuity = false;
+        run.World.History.RequiresPrimaryViewOverlap = false;
         var witness = new VirtualWitness(run.World, WitnessAlgorithm.FiftyFiftySplit, 1);
         run.AdvanceTime(WitnessStartupTime);
-        StartOnChosenNode(run);
+        StartResourceOnChosenNode(run);
         run.RunWithinSteps(12, run.Hosts.Count, () => run.Partition(0, 0, 1, 1));
-        run.AdvanceTime(WitnessSwitchTimeout, () => run.Hosts.Any(host => host.View?.Members.Count == 2 && host.Node is { Quorum.IsQuorate: true } && host.HoldsResource(FailoverResource)));
-        var favoured = run.Hosts.Select(host => host.Node is { Quorum.IsQuorate: true } ? host.Position + 1 : 0).ToArray();
+        run.AdvanceTime(WitnessSwitchTimeout, () => run.Hosts.Any(host => host.LastRegularView?.Members.Count == 2 && host.Node is { Quorum.IsQuorate: true } && host.HoldsResource(FailoverResource)));
+        var favoured = run.Hosts.Select(host => host.Node is { Quorum.IsQuorate: true } ? host.NodeIndex + 1 : 0).ToArray();
         var lost = run.ChooseHost();
         switch (run.Choose(4))
         {
-            case 0: run.RunWithinSteps(12, lost.Position, () => run.Crash(lost, isPowerLoss: true)); break;
-            case 1: run.RunWithinSteps(12, lost.Position, () => witness.SetReachable(lost.Position, false)); break;
+            case 0: run.RunWithinSteps(12, lost.NodeIndex, () => run.Crash(lost, isPowerLoss: true)); break;
+            case 1: run.RunWithinSteps(12, lost.NodeIndex, () => witness.SetReachable(lost.NodeIndex, false)); break;
             default: run.RunWithinSteps(12, run.Hosts.Count, () => run.Partition(favoured)); break;
         }
 
         var owner = run.Hosts.FirstOrDefault(host => host.HoldsResource(FailoverResource));
         run.AdvanceTime(WitnessSwitchTimeout, () => run.Hosts.Any(host => host != owner && host.HoldsResource(FailoverResource)));
         witness.RestoreAllConnectivity();
-        run.Settle();
+        run.HealAndAwaitConvergence();
     }
 }

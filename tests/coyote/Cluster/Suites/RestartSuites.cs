@@ -13,27 +13,27 @@ internal static class RestartSuites
         CreateSuite("restart-without-disk", (run, host, _) =>
         {
             host.Start(hasDisk: false);
-            host.JoinGroup(0, ClusterTemplate.Group);
+            host.JoinGroup(0, ClusterTemplate.DefaultGroupName);
         }),
         CreateSuite("restart-with-older-disk", (run, host, image) =>
         {
             host.StartFromDiskImage(image);
-            host.JoinGroup(0, ClusterTemplate.Group);
+            host.JoinGroup(0, ClusterTemplate.DefaultGroupName);
         }),
         new ClusterSuite(
             "disk-errors", Safety + "; an unwritable disk stops no node until its reserved sequence numbers run out", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var host = run.ChooseHost();
-                var starts = run.Hosts.Sum(each => each.Generation);
+                var starts = run.Hosts.Sum(each => each.DaemonGeneration);
                 run.OfferTraffic(4);
-                run.Offer(host.Position, () => host.DiskFails = true, run.Choose(20));
+                run.OfferAction(host.NodeIndex, () => host.DiskFails = true, run.Choose(20));
                 if (run.Choose()) run.OfferCrashAndRestart(30);
-                else run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
-                if (run.Choose()) run.Offer(host.Position, () => host.DiskFails = false, 30 + run.Choose(40), () => host.DiskFails);
+                else run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
+                if (run.Choose()) run.OfferAction(host.NodeIndex, () => host.DiskFails = false, 30 + run.Choose(40), () => host.DiskFails);
                 run.Explore(90);
-                run.DisksStayBroken = run.Hosts.All(each => each.IsRunning) && run.Hosts.Sum(each => each.Generation) == starts; // A restarted node continues after its own reservation, which also exhausts the reservations of the others.
-                run.Settle();
+                run.DisksStayBroken = run.Hosts.All(each => each.IsRunning) && run.Hosts.Sum(each => each.DaemonGeneration) == starts; // A restarted node continues after its own reservation, which also exhausts the reservations of the others.
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
             "restart-all", Safety + "; I29, I30: when all nodes crash and restart in any order, the cluster resumes from its previous state", "all three nodes are in one quorate view",
@@ -45,15 +45,15 @@ internal static class RestartSuites
                 {
                     var at = run.Choose(40);
                     var wasDown = false;
-                    run.Offer(host.Position, () => { run.Crash(host); wasDown = true; }, at, () => host.IsRunning);
-                    run.Offer(host.Position, () => ScenarioActions.RestartNode(run, host), at + run.Choose(30), () => wasDown && !host.IsRunning);
+                    run.OfferAction(host.NodeIndex, () => { run.Crash(host); wasDown = true; }, at, () => host.IsRunning);
+                    run.OfferAction(host.NodeIndex, () => ScenarioActions.RestartNode(run, host), at + run.Choose(30), () => wasDown && !host.IsRunning);
                 }
                 run.Explore(90);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
     ];
 
-    private static ClusterSuite CreateSuite(string name, Action<ClusterRun, Host, DiskImage> restart) => new(
+    private static ClusterSuite CreateSuite(string name, Action<ClusterIteration, SimulatedHost, DiskImage> restart) => new(
         name, Safety + "; I29: simple majority quorum does not depend on the content of any one node's disk", "all three nodes are in one quorate view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
         run =>
         {
@@ -62,10 +62,10 @@ internal static class RestartSuites
             var at = run.Choose(40);
             var isDown = false;
             run.OfferTraffic(5);
-            if (run.Choose()) run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1));
-            run.Offer(host.Position, () => { run.Crash(host); isDown = true; }, at, () => host.IsRunning);
-            run.Offer(host.Position, () => restart(run, host, image), at + run.Choose(40), () => isDown && !host.IsRunning);
+            if (run.Choose()) run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
+            run.OfferAction(host.NodeIndex, () => { run.Crash(host); isDown = true; }, at, () => host.IsRunning);
+            run.OfferAction(host.NodeIndex, () => restart(run, host, image), at + run.Choose(40), () => isDown && !host.IsRunning);
             run.Explore(90);
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 }

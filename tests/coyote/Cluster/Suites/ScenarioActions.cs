@@ -10,60 +10,60 @@ internal static class ScenarioActions
     /// <summary>The default number of explored steps over which a suite's actions are spread.</summary>
     public const int DefaultSteps = 60;
 
-    private const int LargeBytes = 5000;
+    private const int LargeMessageBytes = 5000;
 
     /// <summary>Offers the given number of messages. The explorer chooses the kind, the sender and the step of each.</summary>
-    public static void OfferTraffic(this ClusterRun run, int messages, int steps = DefaultSteps)
+    public static void OfferTraffic(this ClusterIteration run, int messages, int steps = DefaultSteps)
     {
         for (var i = 0; i < messages; i++)
         {
             var host = run.ChooseHost();
             var kind = run.Choose(5);
-            run.Offer(host.Position, () => Send(run, host, kind), run.Choose(steps), () => host.IsRunning);
+            run.OfferAction(host.NodeIndex, () => Send(run, host, kind), run.Choose(steps), () => host.IsRunning);
         }
     }
 
-    private static void Send(ClusterRun run, Host host, int kind)
+    private static void Send(ClusterIteration run, SimulatedHost host, int kind)
     {
         switch (kind)
         {
-            case 0: run.Submit(host, DeliveryLevel.Agreed); break;
-            case 1: run.Submit(host, DeliveryLevel.Safe); break;
+            case 0: run.SendRingMessage(host, DeliveryLevel.Agreed); break;
+            case 1: run.SendRingMessage(host, DeliveryLevel.Safe); break;
             case 2: run.SendToGroups(host, DeliveryLevel.Agreed); break;
             case 3: run.SendToGroups(host, DeliveryLevel.Safe); break;
-            default: run.Submit(host, DeliveryLevel.Agreed, LargeBytes); break;
+            default: run.SendRingMessage(host, DeliveryLevel.Agreed, LargeMessageBytes); break;
         }
     }
 
     /// <summary>Offers the crash of one node at any step, with or without a tripwire hint to its neighbors, and its later restart.</summary>
-    public static void OfferCrashAndRestart(this ClusterRun run, int steps = DefaultSteps, Func<bool>? when = null, [CallerArgumentExpression(nameof(when))] string? whenText = null)
+    public static void OfferCrashAndRestart(this ClusterIteration run, int steps = DefaultSteps, Func<bool>? when = null, [CallerArgumentExpression(nameof(when))] string? whenText = null)
     {
         var host = run.ChooseHost();
         var isPowerLoss = run.Choose();
         var from = run.Choose(steps);
         var isDown = false;
         if (run.Choose()) run.OfferTimeJumps(1, steps);
-        run.Offer(host.Position, () => { run.Crash(host, isPowerLoss); isDown = true; }, from, () => host.IsRunning && (when is null || when()), whenText is null ? "crash" : $"crash when {whenText}");
-        run.Offer(host.Position, () => RestartNode(run, host), from + run.Choose(steps / 2), () => isDown && !host.IsRunning, "return");
+        run.OfferAction(host.NodeIndex, () => { run.Crash(host, isPowerLoss); isDown = true; }, from, () => host.IsRunning && (when is null || when()), whenText is null ? "crash" : $"crash when {whenText}");
+        run.OfferAction(host.NodeIndex, () => RestartNode(run, host), from + run.Choose(steps / 2), () => isDown && !host.IsRunning, "return");
     }
 
     /// <summary>Restarts a node's daemon and lets its first session rejoin the group.</summary>
-    public static void RestartNode(ClusterRun run, Host host)
+    public static void RestartNode(ClusterIteration run, SimulatedHost host)
     {
         host.Start(hasDisk: true);
-        host.JoinGroup(0, ClusterTemplate.Group);
+        host.JoinGroup(0, ClusterTemplate.DefaultGroupName);
         if (run.Choose()) run.SendToGroups(host, DeliveryLevel.Agreed);
     }
 
     /// <summary>Offers a network partition and its healing, each at any step, repeated the given number of times.</summary>
-    public static void OfferPartitionAndHeal(this ClusterRun run, int times, params int[] partitions)
+    public static void OfferPartitionAndHeal(this ClusterIteration run, int times, params int[] partitions)
     {
         var done = 0;
         for (var i = 0; i < 2 * times; i++)
         {
             var turn = i;
             if (turn % 2 == 0) run.OfferTimeJumps(1);
-            run.Offer(
+            run.OfferAction(
                 run.Hosts.Count,
                 () =>
                 {
@@ -78,12 +78,12 @@ internal static class ScenarioActions
     }
 
     /// <summary>Offers time jumps at any step. During a jump, events run in time order without choices, so that the nodes detect an earlier partition or crash.</summary>
-    public static void OfferTimeJumps(this ClusterRun run, int times, int steps = DefaultSteps)
+    public static void OfferTimeJumps(this ClusterIteration run, int times, int steps = DefaultSteps)
     {
         for (var i = 0; i < times; i++)
         {
             var length = TimeJumpLengths[run.Choose(TimeJumpLengths.Length)];
-            run.Offer(run.Hosts.Count, () => run.AdvanceTime(length), run.Choose(steps));
+            run.OfferAction(run.Hosts.Count, () => run.AdvanceTime(length), run.Choose(steps));
         }
     }
 
@@ -95,13 +95,13 @@ internal static class ScenarioActions
         [10_000_000, 100_000_000, 200_000_000, 300_000_000, 400_000_000, 500_000_000, 600_000_000, 700_000_000, 800_000_000, 950_000_000, 1_100_000_000, 2_300_000_000];
 
     /// <summary>Advances time by a duration that the explorer chooses. The longest outlasts any lease that was held at the start.</summary>
-    public static void AdvanceByChosenTime(this ClusterRun run) => run.AdvanceTime(LeaseWaitLengths[run.Choose(LeaseWaitLengths.Length)]);
+    public static void AdvanceByChosenTime(this ClusterIteration run) => run.AdvanceTime(LeaseWaitLengths[run.Choose(LeaseWaitLengths.Length)]);
 
     /// <summary>Explores the given number of steps and runs an action at one of them, or at the end if the explorer did not choose it.</summary>
-    public static void RunWithinSteps(this ClusterRun run, int steps, int hostPosition, Action action, [CallerArgumentExpression(nameof(action))] string name = "")
+    public static void RunWithinSteps(this ClusterIteration run, int steps, int hostPosition, Action action, [CallerArgumentExpression(nameof(action))] string name = "")
     {
         var isDone = false;
-        run.Offer(hostPosition, Do, run.Steps, () => !isDone, name);
+        run.OfferAction(hostPosition, Do, run.ExploredStepCount, () => !isDone, name);
         run.Explore(steps);
         if (!isDone) run.RunNow(Do, name);
 
@@ -113,15 +113,15 @@ internal static class ScenarioActions
     }
 
     /// <summary>Partitions one node from all others, replacing any previous partition.</summary>
-    public static void Isolate(this ClusterRun run, Host isolated)
+    public static void Isolate(this ClusterIteration run, SimulatedHost isolated)
     {
         var partitions = new int[run.Hosts.Count];
-        partitions[isolated.Position] = 1;
+        partitions[isolated.NodeIndex] = 1;
         run.Partition(partitions);
     }
 
     /// <summary>Shuffles the array in place and returns it, so that the explorer also chooses which node is in which partition.</summary>
-    public static int[] Shuffle(this ClusterRun run, params int[] partitions)
+    public static int[] ShufflePartitions(this ClusterIteration run, params int[] partitions)
     {
         for (var i = partitions.Length - 1; i > 0; i--)
         {
@@ -132,13 +132,13 @@ internal static class ScenarioActions
     }
 
     /// <summary>Checks that every node is still in the given view, because nothing that happened justified a view change (I15).</summary>
-    public static void AssertViewUnchanged(this ClusterRun run, View? view, string eventDescription)
+    public static void AssertViewUnchanged(this ClusterIteration run, View? view, string eventDescription)
     {
-        foreach (var host in run.Hosts) run.Assert(host.View?.Id == view?.Id, $"I15: node {host.Id} changed from view {view?.Id} to {host.View?.Id}, although the only event was that {eventDescription}");
+        foreach (var host in run.Hosts) run.Assert(host.LastRegularView?.Id == view?.Id, $"I15: node {host.Id} changed from view {view?.Id} to {host.LastRegularView?.Id}, although the only event was that {eventDescription}");
     }
 
     /// <summary>Plans the loss of one or two datagrams of a kind, chosen from the next <paramref name="among"/> such datagrams.</summary>
-    public static void DropOneOrTwo(this ClusterRun run, DatagramKind kind, int among)
+    public static void DropOneOrTwoDatagrams(this ClusterIteration run, DatagramKind kind, int among)
     {
         for (var i = run.Choose(2); i < 2; i++) run.DropDatagram(kind, run.Choose(among));
     }

@@ -30,7 +30,7 @@ internal static class SplitBrainSuites
             Liveness, new ClusterTemplate { Options = WithQuorum(2, quorum => quorum with { Mode = QuorumMode.TwoNode, WaitForAll = true }) },
             run =>
             {
-                run.World.History.HasOneQuoratePartition = false;
+                run.World.History.RequiresSingleQuoratePartition = false;
                 var hasSeenPeer = new bool[run.Hosts.Count];
                 var generation = new int[run.Hosts.Count];
                 run.AfterEachStep = () => CheckWaitForAll(run, hasSeenPeer, generation);
@@ -38,75 +38,75 @@ internal static class SplitBrainSuites
                 run.OfferPartitionAndHeal(1, 0, 1);
                 run.OfferCrashAndRestart(40);
                 run.Explore(80);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "start-split", NoSplitBrain + "; this also holds during the cluster's first startup", Liveness, new ClusterTemplate { Options = WithQuorum(4, quorum => quorum with { TieBreaker = TieBreakerKind.Lowest }), IsFormed = false },
+            "start-split", NoSplitBrain + "; this also holds during the cluster's first startup", Liveness, new ClusterTemplate { Options = WithQuorum(4, quorum => quorum with { TieBreaker = TieBreakerKind.Lowest }), IsRingFormed = false },
             run =>
             {
-                foreach (var host in run.Hosts) run.Offer(host.Position, () => host.Start(hasDisk: true), run.Choose(15));
-                run.OfferPartitionAndHeal(1, run.Shuffle(0, 0, 1, 1));
+                foreach (var host in run.Hosts) run.OfferAction(host.NodeIndex, () => host.Start(hasDisk: true), run.Choose(15));
+                run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1, 1));
                 run.OfferTraffic(3);
                 run.Explore(90);
-                run.Settle();
+                run.HealAndAwaitConvergence();
             }),
     ];
 
-    public static WorldOptions WithQuorum(int nodes, Func<QuorumOptions, QuorumOptions> settings) => ClusterTemplate.CreateOptions(nodes) with
+    public static SimulatedClusterOptions WithQuorum(int nodes, Func<QuorumOptions, QuorumOptions> settings) => ClusterTemplate.CreateOptions(nodes) with
     {
         Quorum = settings(new QuorumOptions { Self = new NodeId(1), Voters = [.. Enumerable.Range(1, nodes).Select(number => new Voter(new NodeId((ushort)number), 1))] }),
     };
 
     private static ClusterSuite CreateSuite(string name, int nodes, Func<QuorumOptions, QuorumOptions> settings, params int[] partitions) => CreateSuite(name, nodes, settings, static _ => { }, partitions);
 
-    private static ClusterSuite CreateSuite(string name, int nodes, Func<QuorumOptions, QuorumOptions> settings, Action<ClusterRun> offerActions, params int[] partitions) => new(
+    private static ClusterSuite CreateSuite(string name, int nodes, Func<QuorumOptions, QuorumOptions> settings, Action<ClusterIteration> offerActions, params int[] partitions) => new(
         name, NoSplitBrain, Liveness, new ClusterTemplate { Options = WithQuorum(nodes, settings) },
         run =>
         {
             offerActions(run);
             run.OfferTraffic(3);
-            run.OfferPartitionAndHeal(1, run.Shuffle([.. partitions]));
-            run.OfferPartitionAndHeal(1, run.Shuffle([.. partitions]));
+            run.OfferPartitionAndHeal(1, run.ShufflePartitions([.. partitions]));
+            run.OfferPartitionAndHeal(1, run.ShufflePartitions([.. partitions]));
             if (run.Choose()) run.OfferCrashAndRestart();
             run.Explore(100);
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 
     /// <summary>Offers the clean shutdown of one or two nodes, which lowers the expected votes, and their restart at any later step.</summary>
-    private static void OfferLeaveAndRestart(ClusterRun run)
+    private static void OfferLeaveAndRestart(ClusterIteration run)
     {
         for (var i = 1 + run.Choose(2); i > 0; i--)
         {
             var leaver = run.ChooseHost();
             var from = run.Choose(40);
             var isLeaveRequested = false;
-            run.Offer(leaver.Position, () => { leaver.Leave(); isLeaveRequested = true; }, from, () => leaver.IsRunning);
-            run.Offer(leaver.Position, () => ScenarioActions.RestartNode(run, leaver), from + run.Choose(40), () => isLeaveRequested && !leaver.IsRunning);
+            run.OfferAction(leaver.NodeIndex, () => { leaver.LeaveCluster(); isLeaveRequested = true; }, from, () => leaver.IsRunning);
+            run.OfferAction(leaver.NodeIndex, () => ScenarioActions.RestartNode(run, leaver), from + run.Choose(40), () => isLeaveRequested && !leaver.IsRunning);
         }
     }
 
     /// <summary>Offers operator commands that change a node's votes. Each may be sent through any node, in any partition.</summary>
-    private static void OfferVoteChanges(ClusterRun run)
+    private static void OfferVoteChanges(ClusterIteration run)
     {
         for (var i = 1 + run.Choose(3); i > 0; i--)
         {
             var (host, voter, votes) = (run.ChooseHost(), run.ChooseHost(), 1UL + (ulong)run.Choose(AssignedVotesMax));
-            run.Offer(host.Position, () => host.ChangeQuorum(new QuorumChange.SetVotes(voter.Id, votes)), run.Choose(60), () => host.IsRunning);
+            run.OfferAction(host.NodeIndex, () => host.ChangeQuorum(new QuorumChange.SetVotes(voter.Id, votes)), run.Choose(60), () => host.IsRunning);
         }
     }
 
-    private static void CheckWaitForAll(ClusterRun run, bool[] hasSeenPeer, int[] generation)
+    private static void CheckWaitForAll(ClusterIteration run, bool[] hasSeenPeer, int[] generation)
     {
         foreach (var host in run.Hosts)
         {
-            if (generation[host.Position] != host.Generation)
+            if (generation[host.NodeIndex] != host.DaemonGeneration)
             {
-                hasSeenPeer[host.Position] = generation[host.Position] == 0; // The nodes formed a ring before the first step.
-                generation[host.Position] = host.Generation;
+                hasSeenPeer[host.NodeIndex] = generation[host.NodeIndex] == 0; // The nodes formed a ring before the first step.
+                generation[host.NodeIndex] = host.DaemonGeneration;
             }
             if (host.Node is not { } node) continue;
-            if (host.View is { Members.Count: > 1 }) hasSeenPeer[host.Position] = true;
-            if (node.Quorum.IsQuorate) run.Assert(hasSeenPeer[host.Position], $"WAIT-FOR-ALL: node {host.Id} is quorate although it has not seen its peer since it restarted: {node.Quorum.Reason}");
+            if (host.LastRegularView is { Members.Count: > 1 }) hasSeenPeer[host.NodeIndex] = true;
+            if (node.Quorum.IsQuorate) run.Assert(hasSeenPeer[host.NodeIndex], $"WAIT-FOR-ALL: node {host.Id} is quorate although it has not seen its peer since it restarted: {node.Quorum.Reason}");
         }
     }
 }

@@ -22,19 +22,19 @@ internal static class WitnessSuites
         new ClusterTemplate { Options = SplitBrainSuites.WithQuorum(nodes, quorum => quorum with { Witness = algorithm, WitnessVotes = votes }) },
         run =>
         {
-            run.World.History.HasContinuity = false;
+            run.World.History.RequiresPrimaryViewOverlap = false;
             var witness = new VirtualWitness(run.World, algorithm, votes);
             run.AdvanceTime(WitnessStartupTime);
             run.OfferTraffic(2);
-            run.OfferPartitionAndHeal(1, run.Shuffle([.. partitions]));
+            run.OfferPartitionAndHeal(1, run.ShufflePartitions([.. partitions]));
             run.OfferTimeJumps(3);
             var disconnectedPosition = run.Choose(nodes);
             var at = run.Choose(50);
-            if (run.Choose()) run.Offer(disconnectedPosition, () => witness.SetReachable(disconnectedPosition, false), at);
-            if (run.Choose()) run.Offer(nodes, () => witness.Restart(), run.Choose(50));
+            if (run.Choose()) run.OfferAction(disconnectedPosition, () => witness.SetReachable(disconnectedPosition, false), at);
+            if (run.Choose()) run.OfferAction(nodes, () => witness.Restart(), run.Choose(50));
             if (run.Choose()) run.OfferCrashAndRestart();
             run.Explore(90);
             witness.RestoreAllConnectivity();
-            run.Settle();
+            run.HealAndAwaitConvergence();
         });
 }

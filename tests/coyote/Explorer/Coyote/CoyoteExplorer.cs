@@ -31,28 +31,28 @@ public sealed class CoyoteExplorer : IExplorer
     {
         var started = Stopwatch.GetTimestamp();
         bool IsTimeOver() => options.Cancellation.IsCancellationRequested || (options.TimeMax is { } limit && Stopwatch.GetElapsedTime(started) >= limit);
-        var campaign = new CoyoteCampaign(test, options, IsTimeOver);
-        while (campaign.Iterations < options.Iterations && !IsTimeOver() && !(options.StopAtFailure && campaign.HasFailed))
+        var campaign = new CoyoteIterationRunner(test, options, IsTimeOver);
+        while (campaign.IterationCount < options.IterationsMax && !IsTimeOver() && !(options.StopAtFailure && campaign.HasFailed))
         {
-            var before = campaign.Iterations;
-            var batchSize = (uint)Math.Min(BatchIterationsMax, options.Iterations - campaign.Iterations);
-            using var engine = TestingEngine.Create(Configure(options, (uint)(options.Seed + (ulong)campaign.Iterations)).WithTestingIterations(batchSize), campaign.RunIteration);
+            var before = campaign.IterationCount;
+            var batchSize = (uint)Math.Min(BatchIterationsMax, options.IterationsMax - campaign.IterationCount);
+            using var engine = TestingEngine.Create(Configure(options, (uint)(options.Seed + (ulong)campaign.IterationCount)).WithTestingIterations(batchSize), campaign.RunIteration);
             engine.SetLogger(CreateSilentLogger());
             engine.Run();
             campaign.CrossCheckFailures(engine.TestReport.BugReports, () => Replay(test, options, engine.ReproducibleTrace));
-            if (campaign.Iterations == before) break;
+            if (campaign.IterationCount == before) break;
         }
         return campaign.BuildResult(Name, Stopwatch.GetElapsedTime(started), failure => _scheduleExplorer.VerifyAndShrink(test, options, failure));
     }
 
     /// <summary>Replays a trace with the project's own explorer. All choices are known, so Coyote is not needed.</summary>
-    public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? log = null) => _scheduleExplorer.Replay(test, trace, options, log);
+    public ReplayResult Replay(Action<IExploration> test, ScheduleTrace trace, ExploreOptions options, Action<string>? log = null) => _scheduleExplorer.Replay(test, trace, options, log);
 
     /// <summary>Replays a failure from Coyote's own trace format.</summary>
     /// <returns>The identity of the failure in the replay, or null if the replay passed.</returns>
     private static string? Replay(Action<IExploration> test, ExploreOptions options, string trace)
     {
-        var replayCampaign = new CoyoteCampaign(test, options, () => false);
+        var replayCampaign = new CoyoteIterationRunner(test, options, () => false);
         using var engine = TestingEngine.Create(Configure(options, 0).WithReproducibleTrace(trace), replayCampaign.RunIteration);
         engine.SetLogger(CreateSilentLogger());
         engine.Run();
@@ -64,7 +64,7 @@ public sealed class CoyoteExplorer : IExplorer
 
     private static Configuration Configure(ExploreOptions options, uint seed)
     {
-        var steps = (uint)Math.Min(uint.MaxValue / 2, StepBoundFactor * (options.StepsMax + (long)options.LivenessSteps));
+        var steps = (uint)Math.Min(uint.MaxValue / 2, StepBoundFactor * (options.StepsMax + (long)options.LivenessStepsMax));
         return Configuration.Create()
             .WithRandomStrategy()
             .WithRandomGeneratorSeed(seed)

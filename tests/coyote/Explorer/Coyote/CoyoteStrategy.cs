@@ -4,18 +4,18 @@ using Microsoft.Coyote.Random;
 namespace Membership.Explorer.Coyote;
 
 /// <summary>Adapts a strategy to Coyote's random generator, which supplies the strategy's seed and all data choices. Each schedule choice also calls the generator once, so that Coyote counts the step.</summary>
-internal sealed class CoyoteStrategy(Generator generator, Strategy inner) : Strategy
+internal sealed class CoyoteStrategy(Generator generator, ExplorationStrategy inner) : ExplorationStrategy
 {
-    public override void Begin(ulong seed)
+    public override void BeginIteration(ulong seed)
     {
-        inner.Begin((ulong)generator.NextInteger(int.MaxValue));
+        inner.BeginIteration((ulong)generator.NextInteger(int.MaxValue));
         IsFair = inner.IsFair;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
+    public override int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         generator.NextInteger(1);
-        var index = inner.Pick(ids, locations);
+        var index = inner.PickNextToRun(ids, locations);
         IsFair = inner.IsFair;
         return index;
     }

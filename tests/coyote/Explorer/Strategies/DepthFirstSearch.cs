@@ -6,12 +6,12 @@ namespace Membership.Explorer.Strategies;
 /// Each reported state is explored once. At first a state is identified by its hash alone, which is sound as long as the step bound cuts off no iteration. After the first cut-off, the search restarts, and it explores a state
 /// again if it reaches that state with more steps or delays left than before.
 /// </remarks>
-internal sealed class DepthFirstSearch : Strategy
+internal sealed class DepthFirstSearch : ExplorationStrategy
 {
     private const int Unbounded = int.MaxValue;
 
     private readonly int _delaysMax;
-    private readonly HashTable _explored = new(hasValues: true);
+    private readonly UInt64HashTable _exploredStates = new(hasValues: true);
     private Frame[] _stack = new Frame[256];
     private int _length;
     private int _depth;
@@ -29,17 +29,17 @@ internal sealed class DepthFirstSearch : Strategy
     public bool IsExhausted { get; private set; }
 
     /// <summary>The number of alternatives that were skipped because they exceed the delay bound.</summary>
-    public long LeftOut { get; private set; }
+    public long SkippedAlternativeCount { get; private set; }
 
     /// <summary>The number of iterations that the step bound cut off since the search started or restarted.</summary>
-    public long CutOff { get; private set; }
+    public long TruncatedIterationCount { get; private set; }
 
     /// <summary>The number of iterations that ended early because they reached an explored state.</summary>
-    public long Pruned { get; private set; }
+    public long PrunedIterationCount { get; private set; }
 
     public override string? NondeterminismEvidence => _nondeterminismEvidence;
 
-    public override void Begin(ulong seed)
+    public override void BeginIteration(ulong seed)
     {
         _depth = 0;
         _delays = 0;
@@ -48,7 +48,7 @@ internal sealed class DepthFirstSearch : Strategy
         _nondeterminismEvidence = null;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
+    public override int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         var first = 0;
         if (_lastWasActor && locations.IsEmpty) first = Math.Max(0, ids.IndexOf(_lastId));
@@ -68,22 +68,22 @@ internal sealed class DepthFirstSearch : Strategy
     public override bool ShouldContinueFrom(ulong state, int stepsLeft)
     {
         if (_depth < _length) return true;
-        if (_delaysMax != Unbounded && _lastWasActor) state = SplitMix.Mix(state) ^ SplitMix.Mix((uint)_lastId);
+        if (_delaysMax != Unbounded && _lastWasActor) state = SplitMixRandom.Mix(state) ^ SplitMixRandom.Mix((uint)_lastId);
         if (_lastObservation == (_depth, stepsLeft, state)) return true;
         _lastObservation = (_depth, stepsLeft, state);
         var (steps, delays) = (_tracksStepsLeft ? (uint)stepsLeft : 0, _delaysMax == Unbounded ? 0 : (uint)(_delaysMax - _delays));
-        ref var best = ref _explored.GetOrAddValue(state, out var isNew);
+        ref var best = ref _exploredStates.GetOrAddValue(state, out var isNew);
         var (bestSteps, bestDelays) = ((uint)(best >> 32), (uint)best);
         if (!isNew && bestSteps >= steps && bestDelays >= delays)
         {
-            Pruned++;
+            PrunedIterationCount++;
             return false;
         }
         if (isNew || (steps >= bestSteps && delays >= bestDelays)) best = ((ulong)steps << 32) | delays;
         return true;
     }
 
-    public override void End(IterationOutcome outcome)
+    public override void EndIteration(IterationOutcome outcome)
     {
         if (_depth < _length)
         {
@@ -91,10 +91,10 @@ internal sealed class DepthFirstSearch : Strategy
             IsExhausted = true;
             return;
         }
-        if (outcome.IsCutOff)
+        if (outcome.HitStepBound)
         {
-            CutOff++;
-            if (!_tracksStepsLeft && _explored.Count > 0)
+            TruncatedIterationCount++;
+            if (!_tracksStepsLeft && _exploredStates.Count > 0)
             {
                 RestartWithStepTracking();
                 return;
@@ -106,10 +106,10 @@ internal sealed class DepthFirstSearch : Strategy
     private void RestartWithStepTracking()
     {
         _tracksStepsLeft = true;
-        _explored.Clear();
+        _exploredStates.Clear();
         _length = 0;
-        CutOff = 0;
-        LeftOut = 0;
+        TruncatedIterationCount = 0;
+        SkippedAlternativeCount = 0;
     }
 
     private void Backtrack()
@@ -120,7 +120,7 @@ internal sealed class DepthFirstSearch : Strategy
             if (frame.Chosen + 1 >= frame.OptionCount) continue;
             if (frame.IsSchedule && frame.DelaysBefore + frame.Chosen + 1 > _delaysMax)
             {
-                LeftOut += frame.OptionCount - frame.Chosen - 1;
+                SkippedAlternativeCount += frame.OptionCount - frame.Chosen - 1;
                 continue;
             }
             frame.Chosen++;

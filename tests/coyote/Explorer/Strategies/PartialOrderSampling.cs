@@ -1,19 +1,19 @@
 namespace Membership.Explorer.Strategies;
 
 /// <summary>Partial order sampling (POS): the pending event with the lowest random rank runs next, and the other events at its location then get new ranks. Steps of different actors are treated as independent.</summary>
-internal sealed class PartialOrderSampling : Strategy
+internal sealed class PartialOrderSampling : ExplorationStrategy
 {
-    private readonly IdTable _ranks = new();
-    private SplitMix _random;
+    private readonly EventIdValueMap _ranks = new();
+    private SplitMixRandom _random;
 
-    public override void Begin(ulong seed)
+    public override void BeginIteration(ulong seed)
     {
-        _random = new SplitMix(seed);
+        _random = new SplitMixRandom(seed);
         _ranks.Clear();
         IsFair = false;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
+    public override int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         if (IsFair) return _random.NextBelow(ids.Length);
         var first = 0;

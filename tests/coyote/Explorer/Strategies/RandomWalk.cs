@@ -1,17 +1,17 @@
 namespace Membership.Explorer.Strategies;
 
 /// <summary>A fair strategy that makes every choice uniformly at random.</summary>
-internal sealed class RandomWalk : Strategy
+internal sealed class RandomWalk : ExplorationStrategy
 {
-    private SplitMix _random;
+    private SplitMixRandom _random;
 
-    public override void Begin(ulong seed)
+    public override void BeginIteration(ulong seed)
     {
-        _random = new SplitMix(seed);
+        _random = new SplitMixRandom(seed);
         IsFair = true;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations) => _random.NextBelow(ids.Length);
+    public override int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations) => _random.NextBelow(ids.Length);
 
     public override int ChooseInteger(int exclusiveMax) => _random.NextBelow(exclusiveMax);
 }

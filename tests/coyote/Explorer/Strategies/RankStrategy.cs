@@ -1,15 +1,15 @@
 namespace Membership.Explorer.Strategies;
 
 /// <summary>Runs the enabled id with the lowest rank. At a few change points, chosen at random in advance, that id is first demoted behind all others. PCT and delay bounding differ in their initial ranks.</summary>
-internal abstract class RankStrategy : Strategy
+internal abstract class RankStrategy : ExplorationStrategy
 {
     /// <summary>The start of the range of ranks that is reserved for demoted ids.</summary>
     private const ulong DemotedRankBase = 1UL << 63;
 
     private readonly int[] _changePoints;
     private readonly int _expectedChoices;
-    private readonly IdTable _ranks = new();
-    private SplitMix _random;
+    private readonly EventIdValueMap _ranks = new();
+    private SplitMixRandom _random;
     private int _choices;
     private int _nextChange;
     private ulong _lastDemotedRank;
@@ -22,9 +22,9 @@ internal abstract class RankStrategy : Strategy
         _expectedChoices = Math.Max(1, expectedChoices);
     }
 
-    public override void Begin(ulong seed)
+    public override void BeginIteration(ulong seed)
     {
-        _random = new SplitMix(seed);
+        _random = new SplitMixRandom(seed);
         _ranks.Clear();
         _choices = 0;
         _nextChange = 0;
@@ -34,7 +34,7 @@ internal abstract class RankStrategy : Strategy
         Array.Sort(_changePoints);
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
+    public override int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         if (IsFair) return _random.NextBelow(ids.Length);
         var first = FindLowestRank(ids);
@@ -49,7 +49,7 @@ internal abstract class RankStrategy : Strategy
 
     public override int ChooseInteger(int exclusiveMax) => _random.NextBelow(exclusiveMax);
 
-    protected abstract ulong GetInitialRank(ref SplitMix random);
+    protected abstract ulong GetInitialRank(ref SplitMixRandom random);
 
     private int FindLowestRank(ReadOnlySpan<int> ids)
     {
@@ -70,11 +70,11 @@ internal abstract class RankStrategy : Strategy
 /// <summary>Probabilistic concurrency testing (PCT): random initial ranks, and depth - 1 change points.</summary>
 internal sealed class PctStrategy(int depth, int expectedChoices) : RankStrategy(Math.Max(0, depth - 1), expectedChoices)
 {
-    protected override ulong GetInitialRank(ref SplitMix random) => random.Next();
+    protected override ulong GetInitialRank(ref SplitMixRandom random) => random.Next();
 }
 
 /// <summary>Delay bounding: all initial ranks are equal, so the first enabled id runs. Each delay is one change point.</summary>
 internal sealed class DelayStrategy(int delays, int expectedChoices) : RankStrategy(delays, expectedChoices)
 {
-    protected override ulong GetInitialRank(ref SplitMix random) => 0;
+    protected override ulong GetInitialRank(ref SplitMixRandom random) => 0;
 }

@@ -4,7 +4,7 @@ namespace Membership.Explorer.Strategies;
 /// <remarks>
 /// Exact replay matches choices by index, and abandons the list at the first choice that does not match the test. Loose replay is for mutated lists: it matches by actor id and skips choices that do not apply.
 /// </remarks>
-internal sealed class TracePlayer : Strategy
+internal sealed class TracePlayer : ExplorationStrategy
 {
     /// <summary>The seed of the random walk after the end of a trace. It is fixed, so that the trace alone determines the run.</summary>
     public const ulong SeedAfterEnd = 20100313;
@@ -12,48 +12,48 @@ internal sealed class TracePlayer : Strategy
     /// <summary>In loose replay, the maximum number of recorded choices with disabled ids that are skipped for one schedule choice.</summary>
     private const int SkippedChoicesMax = 8;
 
-    private Decision[] _decisions = new Decision[256];
+    private RecordedChoice[] _decisions = new RecordedChoice[256];
     private int _length;
     private int _position;
     private int _steps;
     private int _choicesMade;
-    private int _fairFrom;
+    private int _firstFairStep;
     private bool _endsFair;
     private bool _turnedFair;
     private bool _isLoose;
     private bool _hasDiverged;
-    private SplitMix _random;
+    private SplitMixRandom _random;
 
     /// <summary>Describes where the test diverged from the recorded choices, or null if it did not. Set only in exact replay.</summary>
     public string? Divergence { get; private set; }
 
     /// <summary>The number of choices that were made before the recorded list ran out.</summary>
-    public int ChoicesFromList { get; private set; }
+    public int ReplayedChoiceCount { get; private set; }
 
-    public void Load(ReadOnlySpan<Decision> decisions, bool isLoose, int? fairFrom = null, bool endsFair = false)
+    public void Load(ReadOnlySpan<RecordedChoice> decisions, bool isLoose, int? fairFrom = null, bool endsFair = false)
     {
-        if (_decisions.Length < decisions.Length) _decisions = new Decision[decisions.Length * 2];
+        if (_decisions.Length < decisions.Length) _decisions = new RecordedChoice[decisions.Length * 2];
         decisions.CopyTo(_decisions);
         _length = decisions.Length;
         _isLoose = isLoose;
-        _fairFrom = fairFrom ?? int.MaxValue;
+        _firstFairStep = fairFrom ?? int.MaxValue;
         _endsFair = endsFair;
     }
 
-    public override void Begin(ulong seed)
+    public override void BeginIteration(ulong seed)
     {
-        _random = new SplitMix(seed);
+        _random = new SplitMixRandom(seed);
         _position = 0;
         _steps = 0;
         _choicesMade = 0;
         _turnedFair = false;
         _hasDiverged = false;
         Divergence = null;
-        ChoicesFromList = 0;
+        ReplayedChoiceCount = 0;
         IsFair = false;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
+    public override int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         CountStep();
         var index = _isLoose ? PickLoosely(ids) : PickExactly(ids);
@@ -74,16 +74,16 @@ internal sealed class TracePlayer : Strategy
         return base.TrySwitchToFair();
     }
 
-    public override void End(IterationOutcome outcome)
+    public override void EndIteration(IterationOutcome outcome)
     {
         if (_position >= _length) return;
-        ChoicesFromList = _choicesMade;
+        ReplayedChoiceCount = _choicesMade;
         if (!_isLoose && !_hasDiverged) Divergence = $"the test ended after {_position} of {_length} choices";
     }
 
     private void CountStep()
     {
-        if (_steps++ >= _fairFrom || (_endsFair && _position >= _length)) IsFair = true;
+        if (_steps++ >= _firstFairStep || (_endsFair && _position >= _length)) IsFair = true;
     }
 
     private bool TryUseRandomWalk()
@@ -95,7 +95,7 @@ internal sealed class TracePlayer : Strategy
 
     private int PickExactly(ReadOnlySpan<int> ids)
     {
-        if (IsUsedUp()) return -1;
+        if (IsTraceExhausted()) return -1;
         var next = _decisions[_position];
         if (next.Kind != ChoiceKind.Schedule) return RecordDivergence($"the test requested a schedule choice, but the trace has a choice of kind {next.Kind}");
         if (next.Value >= ids.Length || (next.OptionCount != 0 && next.OptionCount != ids.Length)) return RecordDivergence(DescribeOptionMismatch(ids.Length, next));
@@ -106,7 +106,7 @@ internal sealed class TracePlayer : Strategy
 
     private int PickLoosely(ReadOnlySpan<int> ids)
     {
-        for (var skipped = 0; skipped < SkippedChoicesMax && !IsUsedUp();)
+        for (var skipped = 0; skipped < SkippedChoicesMax && !IsTraceExhausted();)
         {
             var next = _decisions[_position++];
             if (next.Kind != ChoiceKind.Schedule) continue;
@@ -120,14 +120,14 @@ internal sealed class TracePlayer : Strategy
     private int ChooseData(ChoiceKind kind, int exclusiveMax)
     {
         var value = _isLoose ? ChooseDataLoosely(kind, exclusiveMax) : ChooseDataExactly(kind, exclusiveMax);
-        if (value < 0) value = IsUsedUp() && TryUseRandomWalk() ? _random.NextBelow(exclusiveMax) : 0;
+        if (value < 0) value = IsTraceExhausted() && TryUseRandomWalk() ? _random.NextBelow(exclusiveMax) : 0;
         _choicesMade++;
         return value;
     }
 
     private int ChooseDataExactly(ChoiceKind kind, int exclusiveMax)
     {
-        if (IsUsedUp()) return -1;
+        if (IsTraceExhausted()) return -1;
         var next = _decisions[_position];
         if (next.Kind != kind) return RecordDivergence($"the test requested a choice of kind {kind}, but the trace has one of kind {next.Kind}");
         if (next.Value >= exclusiveMax || (next.OptionCount != 0 && next.OptionCount != exclusiveMax)) return RecordDivergence(DescribeOptionMismatch(exclusiveMax, next));
@@ -137,15 +137,15 @@ internal sealed class TracePlayer : Strategy
 
     private int ChooseDataLoosely(ChoiceKind kind, int exclusiveMax)
     {
-        if (IsUsedUp() || _decisions[_position].Kind == ChoiceKind.Schedule) return -1;
+        if (IsTraceExhausted() || _decisions[_position].Kind == ChoiceKind.Schedule) return -1;
         var next = _decisions[_position++];
         return next.Kind == kind && next.Value < exclusiveMax ? next.Value : 0;
     }
 
-    private bool IsUsedUp()
+    private bool IsTraceExhausted()
     {
         if (_position < _length) return false;
-        if (ChoicesFromList == 0) ChoicesFromList = _choicesMade;
+        if (ReplayedChoiceCount == 0) ReplayedChoiceCount = _choicesMade;
         return true;
     }
 
@@ -157,6 +157,6 @@ internal sealed class TracePlayer : Strategy
         return -1;
     }
 
-    private static string DescribeOptionMismatch(int optionCount, Decision recorded) =>
+    private static string DescribeOptionMismatch(int optionCount, RecordedChoice recorded) =>
         recorded.OptionCount == 0 ? $"there are only {optionCount} options, but the trace selects option {recorded.Value}" : $"there were {recorded.OptionCount} options in the recorded run, but there are {optionCount} now";
 }

@@ -60,7 +60,7 @@ internal sealed class MemoryFastPathConnection(MemoryTransport transport) : ICli
         List<byte> response = [];
         while (true)
         {
-            var armed = _changed.Arm();
+            var armed = _changed.WaitForNextRaise();
             response.AddRange(_responses);
             _responses.Clear();
             _changed.Raise();
@@ -96,7 +96,7 @@ internal sealed class MemoryFastPathConnection(MemoryTransport transport) : ICli
     {
         while (true)
         {
-            var armed = _changed.Arm();
+            var armed = _changed.WaitForNextRaise();
             bytes = bytes[Send(bytes.Span)..];
             if (bytes.IsEmpty) return;
             await armed.WaitAsync(cancellationToken);

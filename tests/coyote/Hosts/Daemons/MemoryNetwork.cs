@@ -7,12 +7,12 @@ using Membership.Linux;
 namespace Membership.Exploration.Hosts.Daemons;
 
 /// <summary>The in-memory network between the ring threads of one <see cref="World"/>. Datagrams arrive without delay.</summary>
-internal sealed class MemoryNetwork(World world)
+internal sealed class MemoryNetwork(DeterministicRuntime world)
 {
     private readonly Dictionary<int, MemoryTransport> _transports = [];
 
     /// <summary>The world that schedules the ring threads on this network.</summary>
-    public World World => world;
+    public DeterministicRuntime World => world;
 
     /// <summary>Creates the transport for the node at the given position in the node table.</summary>
     public MemoryTransport Open(int position) => _transports[position] = new MemoryTransport(this, position);

@@ -4,11 +4,11 @@ using Mono.Cecil.Rocks;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>Rewrites an assembly's IL so that calls that would use the thread pool, the system clock or a system timer go to <see cref="Seams"/> instead.</summary>
+/// <summary>Rewrites an assembly's IL so that calls that would use the thread pool, the system clock or a system timer go to <see cref="DeterministicShims"/> instead.</summary>
 /// <remarks>
 /// Plain awaits need no rewriting, because they resume through the awaiting code's synchronization context. The calls that escape that context are <c>ConfigureAwait(false)</c>, <c>Task.Run</c>, and tasks that
 /// complete other tasks through the thread pool (<c>WaitAsync</c>, <c>WhenAny</c>, <c>WhenAll</c>, <c>CancelAsync</c>, <c>ContinueWith</c> on the default scheduler).
-/// The rewriter also inserts a preemption point (<see cref="Seams.Point"/>) before each volatile or interlocked access and each channel operation, except in methods that take a lock.
+/// The rewriter also inserts a preemption point (<see cref="DeterministicShims.Point"/>) before each volatile or interlocked access and each channel operation, except in methods that take a lock.
 /// </remarks>
 internal sealed class AssemblyRewriter
 {
@@ -35,8 +35,8 @@ internal sealed class AssemblyRewriter
     private AssemblyRewriter(ModuleDefinition module, ModuleDefinition seamsModule)
     {
         _module = module;
-        _seams = seamsModule.GetType(typeof(Seams).FullName);
-        _preemptionPoint = module.ImportReference(_seams.Methods.Single(method => method.Name == nameof(Seams.Point)));
+        _seams = seamsModule.GetType(typeof(DeterministicShims).FullName);
+        _preemptionPoint = module.ImportReference(_seams.Methods.Single(method => method.Name == nameof(DeterministicShims.Point)));
     }
 
     /// <summary>Returns the rewritten assembly, and its debug symbols if it has any.</summary>
@@ -47,12 +47,12 @@ internal sealed class AssemblyRewriter
         foreach (var shared in new[] { typeof(object), typeof(Microsoft.AspNetCore.Http.HttpContext) }) resolver.AddSearchDirectory(Path.GetDirectoryName(shared.Assembly.Location));
         var hasSymbols = File.Exists(Path.ChangeExtension(file, ".pdb"));
         using var module = ModuleDefinition.ReadModule(file, new ReaderParameters { AssemblyResolver = resolver, ReadSymbols = hasSymbols, InMemory = true });
-        var isSeamsAssembly = module.Assembly.Name.Name == typeof(Seams).Assembly.GetName().Name;
-        using var seamsModule = isSeamsAssembly ? null : ModuleDefinition.ReadModule(typeof(Seams).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver, InMemory = true });
+        var isSeamsAssembly = module.Assembly.Name.Name == typeof(DeterministicShims).Assembly.GetName().Name;
+        using var seamsModule = isSeamsAssembly ? null : ModuleDefinition.ReadModule(typeof(DeterministicShims).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver, InMemory = true });
         var rewriter = new AssemblyRewriter(module, seamsModule ?? module);
         foreach (var type in module.GetAllTypes())
         {
-            if (isSeamsAssembly && type.FullName.StartsWith(typeof(Seams).Namespace!, StringComparison.Ordinal)) continue;   // Seams is declared in a namespace
+            if (isSeamsAssembly && type.FullName.StartsWith(typeof(DeterministicShims).Namespace!, StringComparison.Ordinal)) continue;   // Seams is declared in a namespace
             foreach (var method in type.Methods.Where(method => method.HasBody)) rewriter.Rewrite(method.Body);
         }
 

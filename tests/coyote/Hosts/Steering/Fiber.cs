@@ -4,10 +4,10 @@ using System.Diagnostics.CodeAnalysis;
 namespace Membership.Exploration.Hosts.Steering;
 
 /// <summary>A cooperatively scheduled thread of the code under test. Each step runs it from one wait to the next.</summary>
-/// <remarks>A fiber has its own OS thread, because its code may block anywhere. Only one fiber of a <see cref="World"/> runs at a time.</remarks>
+/// <remarks>A fiber has its own OS thread, because its code may block anywhere. Only one fiber of a <see cref="DeterministicRuntime"/> runs at a time.</remarks>
 internal sealed class Fiber
 {
-    private readonly World _world;
+    private readonly DeterministicRuntime _world;
     private readonly PooledThread _worker;
     private readonly Action _body;
     private Func<bool> _isEnabled = static () => true;
@@ -15,7 +15,7 @@ internal sealed class Fiber
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isAbandoned;
 
-    public Fiber(World world, string name, int location, Action body)
+    public Fiber(DeterministicRuntime world, string name, int location, Action body)
     {
         (_world, Name, Location, _body) = (world, name, location, body);
         _worker = PooledThread.Rent();
@@ -52,7 +52,7 @@ internal sealed class Fiber
     /// <summary>Whether the calling thread is this fiber's thread.</summary>
     public bool IsCurrent => _worker.IsCurrent;
 
-    /// <summary>Runs the fiber until its next wait. Called by the <see cref="World"/>.</summary>
+    /// <summary>Runs the fiber until its next wait. Called by the <see cref="DeterministicRuntime"/>.</summary>
     public void Resume()
     {
         if (!HasEnded) _worker.Resume();
@@ -94,7 +94,7 @@ internal sealed class Fiber
     {
         try
         {
-            Seams.World = _world;
+            DeterministicShims.World = _world;
             if (!_isAbandoned) _body();
         }
         catch (FiberAbandonedException)

@@ -4,8 +4,8 @@ namespace Membership.Cli.Tests.Demo;
 
 public class AvailabilityTrackerTests
 {
-    private static readonly ServiceInstance FirstOwner = new(1, "7");
-    private static readonly ServiceInstance NewOwner = new(2, "9");
+    private static readonly DemoServiceInstance FirstOwner = new(1, "7");
+    private static readonly DemoServiceInstance NewOwner = new(2, "9");
     private readonly AvailabilityTracker _tracker = new(TimeProvider.System);
 
     [Fact]
@@ -16,7 +16,7 @@ public class AvailabilityTrackerTests
         RecordRequest(10, 11, null);
         RecordRequest(500, 501, NewOwner);
 
-        Assert.Equal(NewOwner, _tracker.Owner);
+        Assert.Equal(NewOwner, _tracker.CurrentInstance);
         Assert.Equal(new RequestStatistics(2, Failed: 1, SplitBrainResponses: 0, TimeSpan.FromMilliseconds(500)), _tracker.Statistics);
     }
 
@@ -38,7 +38,7 @@ public class AvailabilityTrackerTests
         RecordRequest(30, 31, FirstOwner);
         RecordRequest(40, 41, NewOwner);
 
-        Assert.Equal((1, NewOwner), (_tracker.Statistics.SplitBrainResponses, _tracker.Owner));
+        Assert.Equal((1, NewOwner), (_tracker.Statistics.SplitBrainResponses, _tracker.CurrentInstance));
     }
 
     [Fact]
@@ -48,21 +48,21 @@ public class AvailabilityTrackerTests
         RecordRequest(10, 11, NewOwner);
         RecordRequest(20, 21, FirstOwner with { InstanceId = "12" });
 
-        Assert.Equal((0, 1), (_tracker.Statistics.SplitBrainResponses, _tracker.Owner?.Node));
+        Assert.Equal((0, 1), (_tracker.Statistics.SplitBrainResponses, _tracker.CurrentInstance?.Node));
     }
 
     [Fact]
     public void Service_instance_is_derived_from_the_keepers_variable_and_round_trips_as_text()
     {
-        var instance = ServiceInstance.FromHoldVariable("17@/tmp/membership-demo.1.2/n3.state/keeper");
+        var instance = DemoServiceInstance.FromKeeperMarker("17@/tmp/membership-demo.1.2/n3.state/keeper");
 
-        Assert.Equal(new ServiceInstance(3, "17"), instance);
-        Assert.Equal(instance, ServiceInstance.TryParse(instance.Text));
-        Assert.Equal(0, ServiceInstance.FromHoldVariable(null).Node);
-        Assert.Null(ServiceInstance.TryParse("404 Not Found"));
+        Assert.Equal(new DemoServiceInstance(3, "17"), instance);
+        Assert.Equal(instance, DemoServiceInstance.TryParse(instance.Text));
+        Assert.Equal(0, DemoServiceInstance.FromKeeperMarker(null).Node);
+        Assert.Null(DemoServiceInstance.TryParse("404 Not Found"));
     }
 
-    private void RecordRequest(int sentMs, int endedMs, ServiceInstance? responder) => _tracker.Add(new RequestResult(ToTimestamp(sentMs), ToTimestamp(endedMs), responder));
+    private void RecordRequest(int sentMs, int endedMs, DemoServiceInstance? responder) => _tracker.Add(new RequestResult(ToTimestamp(sentMs), ToTimestamp(endedMs), responder));
 
     private static long ToTimestamp(int milliseconds) => milliseconds * TimeProvider.System.TimestampFrequency / 1000;
 }

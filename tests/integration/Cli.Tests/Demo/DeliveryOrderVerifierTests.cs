@@ -17,7 +17,7 @@ public class DeliveryOrderVerifierTests
         var partition = Assert.Single(_verifier.GetPartitions());
         Assert.Equal([1, 2], partition.Nodes);
         Assert.Equal(3, partition.CommonMessages);
-        Assert.Equal(3, _verifier.Confirmed);
+        Assert.Equal(3, _verifier.ConfirmedMessageCount);
         Assert.Empty(_verifier.Differences);
     }
 
@@ -42,10 +42,10 @@ public class DeliveryOrderVerifierTests
     {
         EnterView("1.1", 1, 2);
 
-        _verifier.RecordDelivery(1, new Delivered(1, 0, Sender: 1, Counter: 8, Payload: 0));
-        _verifier.RecordDelivery(1, new Delivered(2, 0, Sender: 2, Counter: 9, Payload: 0));
-        _verifier.RecordDelivery(2, new Delivered(1, 0, Sender: 2, Counter: 9, Payload: 0));
-        _verifier.RecordDelivery(2, new Delivered(2, 0, Sender: 1, Counter: 8, Payload: 0));
+        _verifier.RecordDelivery(1, new DeliveredMessageKey(1, 0, Sender: 1, Counter: 8, Payload: 0));
+        _verifier.RecordDelivery(1, new DeliveredMessageKey(2, 0, Sender: 2, Counter: 9, Payload: 0));
+        _verifier.RecordDelivery(2, new DeliveredMessageKey(1, 0, Sender: 2, Counter: 9, Payload: 0));
+        _verifier.RecordDelivery(2, new DeliveredMessageKey(2, 0, Sender: 1, Counter: 8, Payload: 0));
 
         Assert.Equal(2, _verifier.DifferenceCount);
         Assert.Contains("n2 delivered", _verifier.Differences[0], StringComparison.Ordinal);
@@ -218,5 +218,5 @@ public class DeliveryOrderVerifierTests
         }
     }
 
-    private static Delivered Message(int seq) => new((ulong)seq, 0, Sender: 1, Counter: (ulong)seq, Payload: 42);
+    private static DeliveredMessageKey Message(int seq) => new((ulong)seq, 0, Sender: 1, Counter: (ulong)seq, Payload: 42);
 }

@@ -10,7 +10,7 @@ public class DemoKeysTests
     public void Digit_key_kills_or_starts_that_node() => Assert.Equal(new DemoAction.ToggleNode(3), _keys.HandleKey('3'));
 
     [Fact]
-    public void Key_m_moves_the_service() => Assert.Equal(new DemoAction.Move(), _keys.HandleKey('m'));
+    public void Key_m_moves_the_service() => Assert.Equal(new DemoAction.MoveService(), _keys.HandleKey('m'));
 
     [Fact]
     public void Key_f_turns_only_the_next_digit_into_a_freeze()

@@ -12,14 +12,14 @@ public class DemoRunTests
     [Fact]
     public async Task Tour_passes_every_step_and_leaves_no_daemons_or_files()
     {
-        await using var demo = DemoRun.Start("--script", "tour");
+        await using var demo = DemoChildProcess.Start("--script", "tour");
 
         var code = await demo.WaitForExitAsync();
 
         Assert.True(code == 0, demo.Output);
         Assert.All(Steps, step => Assert.Contains($"PASS {step}", demo.Output, StringComparison.Ordinal));
         Assert.Equal(6, demo.DaemonProcessIds.Count); // five daemons plus the restart of n5
-        Assert.DoesNotContain(demo.DaemonProcessIds, demo.IsAlive);
+        Assert.DoesNotContain(demo.DaemonProcessIds, demo.IsDaemonAlive);
         Assert.False(Directory.Exists(demo.Folder));
     }
 
@@ -32,7 +32,7 @@ public class DemoRunTests
     [InlineData("HUP")]
     public async Task Signal_stops_the_demo_and_all_its_processes(string signal)
     {
-        await using var demo = DemoRun.Start("--nodes", "3");
+        await using var demo = DemoChildProcess.Start("--nodes", "3");
         await demo.WaitUntilAsync(run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
 
         await demo.SignalAsync(signal);
@@ -46,14 +46,14 @@ public class DemoRunTests
     [Fact]
     public async Task Daemons_exit_with_a_killed_demo_and_the_next_demo_removes_its_folder()
     {
-        await using var demo = DemoRun.Start("--nodes", "2");
+        await using var demo = DemoChildProcess.Start("--nodes", "2");
         await demo.WaitUntilAsync(run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
 
         await demo.SignalAsync("KILL");
         await demo.WaitForExitAsync();
         await demo.WaitForDaemonsToExitAsync();
         Assert.True(Directory.Exists(demo.Folder));
-        await using var next = DemoRun.Start("--nodes", "1");
+        await using var next = DemoChildProcess.Start("--nodes", "1");
         await next.WaitUntilAsync(run => run.Folder.Length > 0, "the next demo's folder");
 
         Assert.False(Directory.Exists(demo.Folder));

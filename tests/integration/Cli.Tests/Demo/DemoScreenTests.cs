@@ -14,9 +14,9 @@ public class DemoScreenTests
     {
         for (var node = 1; node <= 2; node++)
         {
-            _cluster.Apply(new DemoEvent.Started(node, 4710 + node));
+            _cluster.Apply(new DemoEvent.DaemonStarted(node, 4710 + node));
             _cluster.Apply(new DemoEvent.StreamOpened(node));
-            _cluster.Apply(StreamEvent(node, new RingEvent { View = View() }));
+            _cluster.Apply(StreamEvent(node, new RingEvent { View = CreateView() }));
             _cluster.Apply(StreamEvent(node, new RingEvent { Message = new RingMessage { Seq = 9, Sender = 1, Counter = 5 } }));
         }
 
@@ -36,11 +36,11 @@ public class DemoScreenTests
         var cluster = new DemoClusterState(5, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
         for (var node = 1; node <= 5; node++)
         {
-            cluster.Apply(new DemoEvent.Started(node, 4710 + node));
+            cluster.Apply(new DemoEvent.DaemonStarted(node, 4710 + node));
             cluster.Apply(new DemoEvent.StreamOpened(node));
-            cluster.Apply(StreamEvent(node, new RingEvent { View = View() }));
+            cluster.Apply(StreamEvent(node, new RingEvent { View = CreateView() }));
         }
-        cluster.Apply(new DemoEvent.Resources(2, Table(position: 9, owner: 2)));
+        cluster.Apply(new DemoEvent.ResourceTableChanged(2, CreateResourceTable(position: 9, owner: 2)));
 
         var lines = DemoScreen.Draw(cluster, Terminal.Plain with { Width = width, Height = height - 1 }, "/tmp/membership-demo.12345.9f3c51d0").ToString().Split('\n', StringSplitOptions.None)[..^1];
 
@@ -56,8 +56,8 @@ public class DemoScreenTests
     public void Screen_shows_the_service_from_the_newest_resource_table()
     {
         var cluster = new DemoClusterState(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
-        cluster.Apply(new DemoEvent.Resources(2, Table(position: 9, owner: 2)));
-        cluster.Apply(new DemoEvent.Resources(1, Table(position: 5, owner: 1))); // n1 was frozen, so its table is stale.
+        cluster.Apply(new DemoEvent.ResourceTableChanged(2, CreateResourceTable(position: 9, owner: 2)));
+        cluster.Apply(new DemoEvent.ResourceTableChanged(1, CreateResourceTable(position: 5, owner: 1))); // n1 was frozen, so its table is stale.
 
         var screen = DemoScreen.Draw(cluster, Terminal.Plain, "/tmp/x").ToString();
 
@@ -67,18 +67,18 @@ public class DemoScreenTests
     [Fact]
     public void Only_unrequested_daemon_exits_are_reported_as_unexpected()
     {
-        _cluster.Apply(new DemoEvent.Exited(1, 137, Expected: true));
-        _cluster.Apply(new DemoEvent.Exited(2, 70, Expected: false));
+        _cluster.Apply(new DemoEvent.DaemonExited(1, 137, Expected: true));
+        _cluster.Apply(new DemoEvent.DaemonExited(2, 70, Expected: false));
 
         Assert.Equal(["n2 exited unexpectedly with exit code 70"], _cluster.UnexpectedExits);
     }
 
-    private static DemoEvent.Stream StreamEvent(int node, RingEvent item) => new(node, [item]);
+    private static DemoEvent.RingEventsReceived StreamEvent(int node, RingEvent item) => new(node, [item]);
 
-    private static ResourceTable Table(ulong position, uint owner) =>
+    private static ResourceTable CreateResourceTable(ulong position, uint owner) =>
         new() { Quorate = true, Era = 1, Place = position, Resources = { new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = owner } } };
 
-    private static View View() => new()
+    private static View CreateView() => new()
     {
         Id = "1.2a.9f3c51d0",
         Number = 42,

@@ -18,7 +18,7 @@ public class FailoverScriptTests
     [Fact]
     public async Task Service_survives_every_fault_and_the_demo_leaves_no_processes_or_files()
     {
-        await using var demo = DemoRun.Start("--script", "failover");
+        await using var demo = DemoChildProcess.Start("--script", "failover");
 
         var code = await demo.WaitForExitAsync();
 
@@ -32,7 +32,7 @@ public class FailoverScriptTests
     [Trait("Depth", "system")]
     public async Task Script_detects_split_brain_if_a_lease_never_expires()
     {
-        await using var demo = DemoRun.Start("--script", "failover");
+        await using var demo = DemoChildProcess.Start("--script", "failover");
         await demo.WaitUntilAsync(run => run.Folder.Length > 0, "the demo's folder");
         using var ended = new CancellationTokenSource();
         var extending = ExtendLeasesAsync(demo.Folder, ended.Token);

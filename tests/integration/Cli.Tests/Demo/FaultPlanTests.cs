@@ -50,7 +50,7 @@ public class FaultPlanTests
     [InlineData(9, 4)]
     public void Minority_partition_has_fewer_than_half_of_the_nodes(int nodes, int expected)
     {
-        var minority = DemoDriver.GetMinorityNodes(nodes);
+        var minority = InteractiveDemo.GetMinorityNodes(nodes);
 
         Assert.Equal(expected, minority.Count);
         Assert.True(minority.Count * 2 < nodes);

@@ -11,21 +11,21 @@ public class JsonOutputTests
     {
         var step = new DemoEvent.StepEnded("kill the active node's daemon", null, new RequestStatistics(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
 
-        var json = Write(step);
+        var json = SerializeEvent(step);
 
         Assert.Equal("PASS kill the active node's daemon (longest downtime 413 ms, 98 requests served, 3 failed, 1 split-brain responses)", json.GetProperty("text").GetString());
         Assert.Equal(("kill the active node's daemon", true), (json.GetProperty("step").GetString(), json.GetProperty("passed").GetBoolean()));
         Assert.Equal((98, 3, 1, 413), (GetNumber(json, "answers"), GetNumber(json, "lost"), GetNumber(json, "second_owner"), GetNumber(json, "silence_ms")));
-        Assert.False(Write(step with { Failure = "nobody answers" }).GetProperty("passed").GetBoolean());
+        Assert.False(SerializeEvent(step with { Failure = "nobody answers" }).GetProperty("passed").GetBoolean());
     }
 
     [Fact]
     public void Other_events_have_only_a_type_a_time_and_text()
     {
-        Assert.Equal(["event", "at_ms", "text"], Write(new DemoEvent.Note("hello")).EnumerateObject().Select(member => member.Name));
+        Assert.Equal(["event", "at_ms", "text"], SerializeEvent(new DemoEvent.Note("hello")).EnumerateObject().Select(member => member.Name));
     }
 
-    private static JsonElement Write(DemoEvent demoEvent)
+    private static JsonElement SerializeEvent(DemoEvent demoEvent)
     {
         using var written = new StringWriter();
         using var output = new JsonOutput(written);

@@ -5,13 +5,13 @@ public sealed class ChangingDocumentTests
 {
     private const string Majority = "{ mode: majority }";
 
-    private static readonly ILookup<string, DocumentCommand> Sections = MarkdownCommands.BySection(File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating/changing.md")));
+    private static readonly ILookup<string, DocumentCommand> Sections = MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating/changing.md")));
 
     [Fact]
     [Trait("Depth", "system")]
     public async Task Documented_cluster_changes_work_and_never_cause_split_brain()
     {
-        using (var buildHost = new DocumentMachines(["builder"])) await buildHost.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));
+        using (var buildHost = new ManualExampleHosts(["builder"])) await buildHost.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));
 
         var completedSections = await Task.WhenAll(GrowAndShrinkAsync(), LoseAndRecoverAsync(), ReplaceWitnessAndNodesAsync());
 
@@ -20,8 +20,8 @@ public sealed class ChangingDocumentTests
 
     private static async Task<IReadOnlyList<string>> GrowAndShrinkAsync()
     {
-        using var cluster = new DocumentCluster(Sections, ["n1", "n2", "n3", "n4", "n5"]);
-        cluster.Configure(["n1"], Majority);
+        using var cluster = new ManualExampleCluster(Sections, ["n1", "n2", "n3", "n4", "n5"]);
+        cluster.ConfigureHosts(["n1"], Majority);
         await cluster.RunCommandAsync("n1", "systemctl enable --now membershipd");
 
         await cluster.RunSectionAsync("Grow from one node to three");
@@ -33,24 +33,24 @@ public sealed class ChangingDocumentTests
     private static async Task<IReadOnlyList<string>> LoseAndRecoverAsync()
     {
         string[] nodes = ["n1", "n2", "n3"];
-        using var cluster = new DocumentCluster(Sections, nodes);
-        cluster.Configure(nodes, Majority);
+        using var cluster = new ManualExampleCluster(Sections, nodes);
+        cluster.ConfigureHosts(nodes, Majority);
 
         await cluster.RunSectionAsync("First start with a node missing");
-        cluster.Crash(["n2"], loseState: false);
-        cluster.Crash(["n3"]);
+        cluster.CrashHosts(["n2"], loseState: false);
+        cluster.CrashHosts(["n3"]);
         await cluster.RunSectionAsync("Reinstall a node while another is down");
-        cluster.Crash(nodes);
+        cluster.CrashHosts(nodes);
         await cluster.RunSectionAsync("Recover after all state directories are lost");
-        cluster.Crash(["n2", "n3"]);
+        cluster.CrashHosts(["n2", "n3"]);
         await cluster.RunSectionAsync("Recover after losing a majority of nodes");
         return cluster.CompletedSections;
     }
 
     private static async Task<IReadOnlyList<string>> ReplaceWitnessAndNodesAsync()
     {
-        using var cluster = new DocumentCluster(Sections, ["n1", "n2", "n3", "witness"]);
-        cluster.Configure(["n1", "n2"], """
+        using var cluster = new ManualExampleCluster(Sections, ["n1", "n2", "n3", "witness"]);
+        cluster.ConfigureHosts(["n1", "n2"], """
 
               mode: majority
               witness:
@@ -61,7 +61,7 @@ public sealed class ChangingDocumentTests
                 key_file: node.key
                 timeout: 1s
             """);
-        cluster.Machines.Write("witness", "/etc/membership/witness.yaml", """
+        cluster.Hosts.WriteHostFile("witness", "/etc/membership/witness.yaml", """
             listen: "10.0.0.201:5403"
             tls: { ca: ca.pem, certificate: witness.pem, key: witness.key }
             clusters: any
@@ -80,7 +80,7 @@ public sealed class ChangingDocumentTests
 
         await cluster.RunSectionAsync("Replace the witness with a third node");
         await cluster.RunSectionAsync("Change a node's address");
-        cluster.Crash(["n3"]);
+        cluster.CrashHosts(["n3"]);
         await cluster.RunSectionAsync("Remove a permanently failed node");
         await cluster.RunSectionAsync("Troubleshooting a pending change");
         return cluster.CompletedSections;

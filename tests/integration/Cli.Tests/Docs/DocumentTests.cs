@@ -11,11 +11,11 @@ public sealed class DocumentTests
     [Fact]
     public async Task First_cluster_tutorial_works_as_documented()
     {
-        var sections = MarkdownCommands.BySection(ReadPage("first-cluster.md"));
+        var sections = MarkdownCommands.ReadBySection(ReadPage("first-cluster.md"));
         string[] packageSections = ["Install", "5. Add a virtual IP", "Upgrade and remove"];
         Assert.All(packageSections, title => Assert.True(sections.Contains(title), title));
         DocumentCommand[] commands = [.. sections[FromSource], .. sections.Where(section => section.Key != FromSource && !packageSections.Contains(section.Key)).SelectMany(static section => section)];
-        using var machines = new DocumentMachines(["n1", "n2", "n3"], "10.0.0.");
+        using var machines = new ManualExampleHosts(["n1", "n2", "n3"], "10.0.0.");
 
         foreach (var command in commands)
             await machines.RunAsync(command);
@@ -30,11 +30,11 @@ public sealed class DocumentTests
     {
         var commands = MarkdownCommands.Read(ReadPage("from-corosync.md"));
         string[] names = ["alpha", "beta", "gamma"];
-        using var machines = new DocumentMachines(names, "10.20.0.", "10.21.0.") { RunsMbrInProcess = true };
+        using var machines = new ManualExampleHosts(names, "10.20.0.", "10.21.0.") { RunsMbrInProcess = true };
         foreach (var machine in names)
-            machines.Write(machine, "/etc/corosync/corosync.conf", await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync/pcs-three.conf")));
+            machines.WriteHostFile(machine, "/etc/corosync/corosync.conf", await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync/pcs-three.conf")));
 
-        foreach (var command in MarkdownCommands.BySection(ReadPage("first-cluster.md"))[FromSource])
+        foreach (var command in MarkdownCommands.ReadBySection(ReadPage("first-cluster.md"))[FromSource])
             await machines.RunAsync(command with { Machines = names });
         foreach (var command in commands)
             await machines.RunAsync(command);

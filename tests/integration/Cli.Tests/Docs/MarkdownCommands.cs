@@ -44,13 +44,13 @@ internal static partial class MarkdownCommands
             }
             else if (expectedOutput is not null) expectedOutput.Add(line);
             else if (machines is not null && line.Trim().Length > 0)
-                commands.Add(new DocumentCommand(index + 1, machines, Comment().Replace(line, ""), ParseExitCodes(line)));
+                commands.Add(new DocumentCommand(index + 1, machines, CommentRegex().Replace(line, ""), ParseExitCodes(line)));
         }
         return commands;
     }
 
     /// <summary>Returns all commands, grouped by the title of their second-level section.</summary>
-    public static ILookup<string, DocumentCommand> BySection(string document)
+    public static ILookup<string, DocumentCommand> ReadBySection(string document)
     {
         var lines = document.Split('\n');
         return Read(document).ToLookup(command => lines.Take(command.Line).Last(static line => line.StartsWith("## ", StringComparison.Ordinal))[3..]);
@@ -58,13 +58,13 @@ internal static partial class MarkdownCommands
 
     private static List<int> ParseExitCodes(string line)
     {
-        var found = ExitCodeComment().Match(line);
+        var found = ExitCodeCommentRegex().Match(line);
         return found.Success ? [.. found.Groups["code"].Captures.Select(static code => int.Parse(code.Value, CultureInfo.InvariantCulture))] : [0];
     }
 
     [GeneratedRegex(@"\s+# .*$")]
-    private static partial Regex Comment();
+    private static partial Regex CommentRegex();
 
     [GeneratedRegex(@"# exits (?<code>\d+)( or (?<code>\d+))*")]
-    private static partial Regex ExitCodeComment();
+    private static partial Regex ExitCodeCommentRegex();
 }

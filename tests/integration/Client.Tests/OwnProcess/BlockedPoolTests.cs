@@ -8,12 +8,12 @@ public sealed class BlockedPoolTests
     [Fact]
     public async Task Lock_lease_from_the_local_daemon_is_renewed_with_a_blocked_thread_pool()
     {
-        await using var cluster = new TransportCluster(nodes: 1);
+        await using var cluster = new DualTransportCluster(nodes: 1);
         await cluster.InitializeAsync();
 
-        using var program = new ScenarioProcess("renew", cluster.Daemons.Socket(1));
+        using var program = new ScenarioProcess("renew", cluster.Daemons.GetSocketPath(1));
 
-        Assert.Equal("renewed", await program.NextAsync());
+        Assert.Equal("renewed", await program.ReadNextStepAsync());
     }
 
     [Theory]
@@ -21,15 +21,15 @@ public sealed class BlockedPoolTests
     [InlineData(Transport.Tls)]
     public async Task Every_Lost_token_is_cancelled_even_if_the_thread_pool_and_each_callback_block(Transport transport)
     {
-        await using var cluster = new TransportCluster(nodes: 1);
+        await using var cluster = new DualTransportCluster(nodes: 1);
         await cluster.InitializeAsync();
-        var options = cluster.Options(transport, 1);
+        var options = cluster.CreateClientOptions(transport, 1);
         using var program = new ScenarioProcess("lose", options.Endpoint, options.Tls);
-        Assert.Equal("blocked", await program.NextAsync());
+        Assert.Equal("blocked", await program.ReadNextStepAsync());
 
         cluster.Daemons.Daemon(1).Pause();
 
-        Assert.Equal("cancelled", await program.NextAsync());
+        Assert.Equal("cancelled", await program.ReadNextStepAsync());
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class BlockedPoolTests
 
         await call.StartAsync(7);
 
-        Assert.Equal("blocked", await program.NextAsync());
-        Assert.Equal("cancelled", await program.NextAsync());
+        Assert.Equal("blocked", await program.ReadNextStepAsync());
+        Assert.Equal("cancelled", await program.ReadNextStepAsync());
     }
 }

@@ -13,7 +13,7 @@ internal sealed class ScenarioProcess : IDisposable
 
     public ScenarioProcess(string scenario, string endpoint, TlsFiles? tls = null)
     {
-        var dotnet = Path.Combine(DaemonProgram.DotnetRoot ?? "", "dotnet");
+        var dotnet = Path.Combine(ExecutablesUnderTest.DotnetRoot ?? "", "dotnet");
         var start = new ProcessStartInfo(dotnet, [typeof(ScenarioProgram).Assembly.Location, scenario, endpoint])
         {
             RedirectStandardOutput = true,
@@ -30,7 +30,7 @@ internal sealed class ScenarioProcess : IDisposable
     }
 
     /// <summary>Returns the next step that the scenario prints, or its standard error output if the process has exited.</summary>
-    public async Task<string> NextAsync() =>
+    public async Task<string> ReadNextStepAsync() =>
         await _process.StandardOutput.ReadLineAsync().WaitAsync(TestTimeout) ?? await _process.StandardError.ReadToEndAsync();
 
     public void Dispose()

@@ -5,7 +5,7 @@ namespace Membership.Client.Tests.OwnProcess;
 /// <summary>The entry point of the test assembly. It runs scenarios that affect or observe a whole process, and each scenario prints the steps that it reaches.</summary>
 internal static class ScenarioProgram
 {
-    private const int Renewals = 2;
+    private const int RenewalCount = 2;
 
     /// <summary>Runs the scenario named by the first argument against the endpoint in the second. Certificate paths come from environment variables.</summary>
     public static void Main(string[] arguments)
@@ -13,16 +13,16 @@ internal static class ScenarioProgram
         var options = new MembershipClientOptions { Endpoint = arguments[1], CallTimeout = TimeSpan.FromSeconds(30) };
         switch (arguments[0])
         {
-            case "renew": RunRenewScenario(MembershipClient.Create(options)); break;
-            case "lose": RunLoseScenario(MembershipClient.Create(options)); break;
+            case "renew": RunLeaseRenewalScenario(MembershipClient.Create(options)); break;
+            case "lose": RunLockLossScenario(MembershipClient.Create(options)); break;
             case "consume": RunConsumeScenario(MembershipClient.Create(options)); break;
-            case "abandon": RunAbandonScenario(options with { CallTimeout = TimeSpan.FromMilliseconds(200) }); break;
+            case "abandon": RunAbandonedTaskScenario(options with { CallTimeout = TimeSpan.FromMilliseconds(200) }); break;
             default: throw new ArgumentException($"unknown scenario {arguments[0]}", nameof(arguments));
         }
     }
 
     /// <summary>Blocks the thread pool and the thread that reads from the daemon, fills the socket buffer, and waits for lease renewals.</summary>
-    private static void RunRenewScenario(MembershipClient client)
+    private static void RunLeaseRenewalScenario(MembershipClient client)
     {
         var held = client.Locks.AcquireAsync("job").GetAwaiter().GetResult();
         using var isBlocking = new ManualResetEventSlim();
@@ -31,7 +31,7 @@ internal static class ScenarioProgram
         for (var write = 0; write < 20_000; write++) held.Write(new byte[HeldLock.ValueBytesMax]);
 
         var (renewals, remaining) = (0, held.RemainingLease);
-        while (renewals < Renewals && held.IsHeld)
+        while (renewals < RenewalCount && held.IsHeld)
         {
             Thread.Sleep(1);
             var now = held.RemainingLease;
@@ -43,7 +43,7 @@ internal static class ScenarioProgram
     }
 
     /// <summary>Holds every kind of lock, blocks the thread pool, and waits until every kind of loss token is cancelled, although each callback blocks forever.</summary>
-    private static void RunLoseScenario(MembershipClient client)
+    private static void RunLockLossScenario(MembershipClient client)
     {
         var elected = new TaskCompletionSource<(HeldLock Held, CancellationToken Token)>();
         _ = client.Locks.ElectAsync("leader", (held, token) =>
@@ -70,7 +70,7 @@ internal static class ScenarioProgram
     }
 
     /// <summary>Lets operations time out against a daemon that never responds, and prints any unobserved task exceptions.</summary>
-    private static void RunAbandonScenario(MembershipClientOptions options)
+    private static void RunAbandonedTaskScenario(MembershipClientOptions options)
     {
         ConcurrentQueue<Exception> unobserved = [];
         TaskScheduler.UnobservedTaskException += (_, raised) => unobserved.Enqueue(raised.Exception);
@@ -97,7 +97,7 @@ internal static class ScenarioProgram
         for (var attempt = 0; Thread.CurrentThread.Name != "membership read"; attempt++)
             await (await client.Locks.AcquireAsync($"reader {attempt}").ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
 
-        BlockPool();
+        BlockThreadPool();
         isBlocking.Set();
         Thread.Sleep(Timeout.Infinite);
     }
@@ -114,14 +114,14 @@ internal static class ScenarioProgram
             });
         }
 
-        BlockPool();
+        BlockThreadPool();
         Console.WriteLine("blocked");
         pending.Wait();
         Console.WriteLine("cancelled");
     }
 
     /// <summary>Caps the size of the thread pool and returns once all of its threads sleep forever.</summary>
-    private static void BlockPool()
+    private static void BlockThreadPool()
     {
         ThreadPool.GetMinThreads(out var workers, out var ports);
         if (!ThreadPool.SetMaxThreads(workers, ports)) throw new InvalidOperationException("the thread pool cannot be limited");

@@ -13,8 +13,8 @@ public sealed class UnobservedExceptionTests
         await cluster.StartAllAsync();
         cluster.Daemon(1).Pause();
 
-        using var program = new ScenarioProcess("abandon", cluster.Socket(1));
+        using var program = new ScenarioProcess("abandon", cluster.GetSocketPath(1));
 
-        Assert.Equal("unobserved: []", await program.NextAsync());
+        Assert.Equal("unobserved: []", await program.ReadNextStepAsync());
     }
 }

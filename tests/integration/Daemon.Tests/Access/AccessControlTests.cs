@@ -12,7 +12,7 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Daemons_own_user_has_the_admin_role()
     {
-        await using var server = await AccessServer.StartAsync();
+        await using var server = await AccessControlTestServer.StartAsync();
         var admin = new AdminService.AdminServiceClient(server.ConnectLocal());
 
         var response = await admin.WhoAmIAsync(new WhoAmIRequest { Can = "membership.v1.AdminService/SetVotes" });
@@ -24,7 +24,7 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Denial_reports_required_role_caller_and_remedy_in_text_and_error_metadata()
     {
-        await using var server = await AccessServer.StartAsync(roles: "read=cert:reader");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:reader");
         var admin = new AdminService.AdminServiceClient(server.ConnectRemote("reader"));
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
@@ -39,7 +39,7 @@ public sealed class AccessControlTests
         Assert.Equal(AccessControl.DeniedReason, error.Reason);
         Assert.Equal(("operate", "read", "cert:reader", "membership.v1.AdminService/Leave"),
             (error.Metadata["role_needed"], error.Metadata["role"], error.Metadata["identity"], error.Metadata["method"]));
-        Assert.Equal(1, server.Control.DeniedCount);
+        Assert.Equal(1, server.Control.DeniedCallCount);
     }
 
     [Theory]
@@ -50,15 +50,15 @@ public sealed class AccessControlTests
     [InlineData("admin=cert:c", 4)]
     public async Task Each_role_can_call_exactly_the_methods_that_require_it_or_a_lower_role(string grant, int rank)
     {
-        await using var server = await AccessServer.StartAsync(roles: grant.Length == 0 ? [] : [grant]);
+        await using var server = await AccessControlTestServer.StartAsync(roles: grant.Length == 0 ? [] : [grant]);
         var invoker = server.ConnectRemote("c").CreateCallInvoker();
         var raw = Marshallers.Create(bytes => bytes, (byte[] bytes) => bytes);
 
         // Every method can be called the same way, whatever its streaming type, because authorization happens before the first message.
-        foreach (var method in MethodTable.Read().All)
+        foreach (var method in MethodAccessTable.CreateDefault().All)
         {
             var name = method.Name.Split('/');
-            using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+            using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
             var call = invoker.AsyncDuplexStreamingCall(new Method<byte[], byte[]>(MethodType.DuplexStreaming, name[0], name[1], raw, raw), null, new CallOptions(cancellationToken: timeout.Token));
             await call.RequestStream.CompleteAsync();
             var status = await GetStatusCodeAsync(call);
@@ -70,7 +70,7 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Streaming_calls_are_denied_before_their_first_message()
     {
-        await using var server = await AccessServer.StartAsync(roles: "read=cert:c");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:c");
         var membership = new MembershipService.MembershipServiceClient(server.ConnectRemote("c"));
 
         using var call = membership.Multicast();
@@ -83,12 +83,12 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Unary_calls_are_denied_before_the_request_is_read()
     {
-        await using var server = await AccessServer.StartAsync(roles: "read=cert:c");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:c");
         var bytes = Marshallers.Create(static value => value, static (byte[] value) => value);
         var neverEndingRequest = new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
 
         using var call = server.ConnectRemote("nobody").CreateCallInvoker().AsyncClientStreamingCall(neverEndingRequest, null, default);
-        var failure = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(AccessServer.WaitTimeout));
+        var failure = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(AccessControlTestServer.WaitTimeout));
 
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
     }
@@ -96,7 +96,7 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Health_service_requires_the_read_role()
     {
-        await using var server = await AccessServer.StartAsync(roles: "read=cert:reader");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:reader");
         var named = new global::Grpc.Health.V1.Health.HealthClient(server.ConnectRemote("reader"));
         var unnamed = new global::Grpc.Health.V1.Health.HealthClient(server.ConnectRemote("nobody"));
 
@@ -110,7 +110,7 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Revoking_a_role_ends_that_callers_active_calls_and_no_others()
     {
-        await using var server = await AccessServer.StartAsync(roles: ["read=cert:loser", "read=cert:keeper"]);
+        await using var server = await AccessControlTestServer.StartAsync(roles: ["read=cert:loser", "read=cert:keeper"]);
         using var losing = new MembershipService.MembershipServiceClient(server.ConnectRemote("loser")).WatchViews(new WatchViewsRequest());
         using var keeping = new MembershipService.MembershipServiceClient(server.ConnectRemote("keeper")).WatchViews(new WatchViewsRequest());
         Assert.True(await losing.ResponseStream.MoveNext(CancellationToken.None));
@@ -118,7 +118,7 @@ public sealed class AccessControlTests
 
         server.Control.ReplaceRoles(server.CreateRoleAssignments("read=cert:keeper"));
 
-        var failure = await Assert.ThrowsAsync<RpcException>(() => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.WaitTimeout));
+        var failure = await Assert.ThrowsAsync<RpcException>(() => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessControlTestServer.WaitTimeout));
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
         Assert.False(keeping.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
     }
@@ -126,14 +126,14 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Mutating_calls_are_audited_with_their_arguments_and_outcome()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:ops");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:ops");
         var admin = new AdminService.AdminServiceClient(server.ConnectRemote("ops"));
 
         await Assert.ThrowsAsync<RpcException>(async () => await admin.ReloadAsync(new ReloadRequest()));   // a dry run, as mbr doctor requests it; not audited
         await Assert.ThrowsAsync<RpcException>(async () => await admin.SetVotesAsync(new SetVotesRequest { Node = 3, Votes = 5 }));
         await admin.WhoAmIAsync(new WhoAmIRequest());
 
-        await server.Log.WaitForFirstLineAsync(6030).WaitAsync(AccessServer.WaitTimeout);
+        await server.Log.WaitForFirstLineAsync(6030).WaitAsync(AccessControlTestServer.WaitTimeout);
         var line = Assert.Single(server.Log.GetLines(6030));
         Assert.StartsWith("audit: cert:ops (admin) called membership.v1.AdminService/SetVotes { \"node\": 3, \"votes\": \"5\" }: Unimplemented", line, StringComparison.Ordinal);
     }
@@ -141,24 +141,24 @@ public sealed class AccessControlTests
     [Fact]
     public async Task Denials_are_audited_and_repeats_are_collapsed_into_a_few_log_lines()
     {
-        await using var server = await AccessServer.StartAsync();
+        await using var server = await AccessControlTestServer.StartAsync();
         var admin = new AdminService.AdminServiceClient(server.ConnectRemote("knocker"));
 
         for (var i = 0; i < 1000; i++) await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
-        server.Audit.FlushAll();
+        server.Audit.LogAllSummaries();
 
         Assert.Equal("audit: cert:knocker (none) was denied membership.v1.AdminService/Leave, which requires the role operate. " +
             "To allow the call, add the caller to api.roles.operate and send SIGHUP; otherwise investigate the caller", server.Log.GetLines(6031)[0]);
         Assert.InRange(server.Log.GetLines(6031).Count, 1, 10);
         Assert.Contains(server.Log.GetLines(6032), line => line.Contains("cert:knocker", StringComparison.Ordinal));
-        Assert.Equal(1000, server.Control.DeniedCount);
+        Assert.Equal(1000, server.Control.DeniedCallCount);
     }
 
     [Fact]
     public async Task Control_characters_in_certificate_names_are_escaped_in_logs_and_errors()
     {
-        await using var server = await AccessServer.StartAsync();
-        var admin = new AdminService.AdminServiceClient(server.ConnectRemote(server.WriteTlsFiles("hostile", server.Issue(Membership.Grpc.Tls.CertificateUse.Client, "a\u001b[31m\nb<script>", []), server.Path("ca.pem"))));
+        await using var server = await AccessControlTestServer.StartAsync();
+        var admin = new AdminService.AdminServiceClient(server.ConnectRemote(server.WriteTlsFiles("hostile", server.IssueCertificate(Membership.Grpc.Tls.CertificateUse.Client, "a\u001b[31m\nb<script>", []), server.GetFilePath("ca.pem"))));
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
 
@@ -170,7 +170,7 @@ public sealed class AccessControlTests
     [Fact]
     public async Task WhoAmI_returns_not_found_for_an_unknown_method()
     {
-        await using var server = await AccessServer.StartAsync();
+        await using var server = await AccessControlTestServer.StartAsync();
         var admin = new AdminService.AdminServiceClient(server.ConnectLocal());
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.WhoAmIAsync(new WhoAmIRequest { Can = "no.Such/Thing" }));

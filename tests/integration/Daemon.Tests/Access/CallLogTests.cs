@@ -21,7 +21,7 @@ public sealed class CallLogTests
     [InlineData("duplex")]
     public async Task Unexpected_exception_in_a_service_is_logged_as_one_error(string kind)
     {
-        await using var host = await Host.StartAsync(new FailingService());
+        await using var host = await LoggingTestServer.StartAsync(new FailingService());
         using var client = host.Connect();
 
         var failure = await Assert.ThrowsAsync<RpcException>(() => client.CallAsync(kind));
@@ -43,7 +43,7 @@ public sealed class CallLogTests
     public async Task Client_disconnect_during_a_call_is_not_logged_as_an_error(string kind)
     {
         var service = new WaitingService();
-        await using var host = await Host.StartAsync(service);
+        await using var host = await LoggingTestServer.StartAsync(service);
 
         for (var round = 0; round < 25; round++)
         {
@@ -60,21 +60,21 @@ public sealed class CallLogTests
         Assert.True(host.Log.Lines.IsEmpty, string.Join('\n', host.Log.Lines));
     }
 
-    private sealed record Line(LogLevel Level, int Id, string Category, string Text, Exception? Exception);
+    private sealed record LogLine(LogLevel Level, int Id, string Category, string Text, Exception? Exception);
 
     /// <summary>Records the warnings and errors that pass the daemon's log filters.</summary>
     private sealed class WarningLog : ILoggerProvider
     {
-        public ConcurrentQueue<Line> Lines { get; } = new();
+        public ConcurrentQueue<LogLine> Lines { get; } = new();
 
-        public ILogger CreateLogger(string categoryName) => new Category(this, categoryName);
+        public ILogger CreateLogger(string categoryName) => new CategoryLogger(this, categoryName);
 
         public void Dispose()
         {
             // There is nothing to release.
         }
 
-        private sealed class Category(WarningLog log, string name) : ILogger
+        private sealed class CategoryLogger(WarningLog log, string name) : ILogger
         {
             public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
@@ -82,12 +82,12 @@ public sealed class CallLogTests
 
             public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
             {
-                if (IsEnabled(logLevel)) log.Lines.Enqueue(new Line(logLevel, eventId.Id, name, formatter(state, exception), exception));
+                if (IsEnabled(logLevel)) log.Lines.Enqueue(new LogLine(logLevel, eventId.Id, name, formatter(state, exception), exception));
             }
         }
     }
 
-    private sealed class Host : IAsyncDisposable
+    private sealed class LoggingTestServer : IAsyncDisposable
     {
         private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("log-");
         private GrpcServer? _server;
@@ -102,9 +102,9 @@ public sealed class CallLogTests
 
         private string Socket => Path.Combine(_directory.FullName, "api.sock");
 
-        public static async Task<Host> StartAsync(MembershipService.MembershipServiceBase service)
+        public static async Task<LoggingTestServer> StartAsync(MembershipService.MembershipServiceBase service)
         {
-            var host = new Host();
+            var host = new LoggingTestServer();
             var settings = new GrpcServerSettings
             {
                 SocketPath = host.Socket,
@@ -127,7 +127,7 @@ public sealed class CallLogTests
             return host;
         }
 
-        public Client Connect() => new(Socket);
+        public AbortableClient Connect() => new(Socket);
 
         public async ValueTask DisposeAsync()
         {
@@ -139,12 +139,12 @@ public sealed class CallLogTests
     }
 
     /// <summary>A client with a single connection that the test can close abruptly.</summary>
-    private sealed class Client : IDisposable
+    private sealed class AbortableClient : IDisposable
     {
         private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         private readonly GrpcChannel _channel;
 
-        public Client(string path)
+        public AbortableClient(string path)
         {
             var handler = new SocketsHttpHandler
             {

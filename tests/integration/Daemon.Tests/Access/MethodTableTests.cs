@@ -11,7 +11,7 @@ public sealed class MethodTableTests
     public void Every_rpc_in_the_proto_files_declares_a_required_role()
     {
         var missing =
-            from service in MethodTable.Services()
+            from service in MethodAccessTable.GetDeclaredServices()
             from method in service.Methods
             where (method.GetOptions()?.GetExtension(AccessExtensions.Role) ?? Role.Unspecified) == Role.Unspecified
             select method.FullName;
@@ -24,7 +24,7 @@ public sealed class MethodTableTests
     public void Operator_and_admin_methods_are_audited_except_the_two_read_only_ones()
     {
         var unaudited =
-            from service in MethodTable.Services()
+            from service in MethodAccessTable.GetDeclaredServices()
             from method in service.Methods
             let options = method.GetOptions()
             where options?.GetExtension(AccessExtensions.Role) is Role.Operate or Role.Admin && !options.GetExtension(AccessExtensions.Mutates)
@@ -40,7 +40,7 @@ public sealed class MethodTableTests
             .Where(type => type.GetMethod("BindService", [typeof(global::Grpc.Core.ServiceBinderBase), type.GetNestedTypes().FirstOrDefault(nested => nested.Name.EndsWith("Base", StringComparison.Ordinal)) ?? typeof(object)]) is not null)
             .Select(type => type.Name).Order(StringComparer.Ordinal);
 
-        Assert.Equal(declared, MethodTable.Services().Select(service => service.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(declared, MethodAccessTable.GetDeclaredServices().Select(service => service.Name).Order(StringComparer.Ordinal));
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class MethodTableTests
     [InlineData("grpc.reflection.v1.ServerReflection/ServerReflectionInfo", Role.Read, false)]
     public void Method_table_has_the_roles_declared_in_the_proto_files(string name, Role needed, bool mutates)
     {
-        var method = MethodTable.Read().Find(name);
+        var method = MethodAccessTable.CreateDefault().Find(name);
 
         Assert.Equal((needed, mutates), (method?.RequiredRole, method?.Mutates));
     }
@@ -77,7 +77,7 @@ public sealed class MethodTableTests
         };
         var services = FileDescriptor.BuildFromByteStrings([file.ToByteString()])[0].Services;
 
-        var table = MethodTable.Create(services);
+        var table = MethodAccessTable.Create(services);
 
         Assert.Null(table.Find("careless.S/Run"));
         Assert.Null(table.Find("careless.S/Other"));

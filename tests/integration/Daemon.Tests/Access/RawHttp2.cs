@@ -7,8 +7,8 @@ namespace Membership.Daemon.Tests.Access;
 internal static class RawHttp2
 {
     // RFC 9113, 6; RFC 7541, 6.2.2 and appendix A.
-    private const byte Data = 0, Headers = 1, Settings = 4, WindowUpdate = 8;
-    private const byte EndStream = 1, EndHeaders = 4;
+    private const byte DataFrameType = 0, HeadersFrameType = 1, SettingsFrameType = 4, WindowUpdateFrameType = 8;
+    private const byte EndStreamFlag = 1, EndHeadersFlag = 4;
     private const int WindowMax = int.MaxValue, InitialWindow = 65535;
 
     /// <summary>Returns the connection preface, followed by a call with an empty request message.</summary>
@@ -30,10 +30,10 @@ internal static class RawHttp2
         return
         [
             .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8,
-            .. EncodeFrame(Settings, 0, 0, window),
-            .. EncodeFrame(WindowUpdate, 0, 0, increment),
-            .. EncodeFrame(Headers, EndHeaders, 1, fields),
-            .. EncodeFrame(Data, EndStream, 1, new byte[5]),      // not compressed, 0 bytes
+            .. EncodeFrame(SettingsFrameType, 0, 0, window),
+            .. EncodeFrame(WindowUpdateFrameType, 0, 0, increment),
+            .. EncodeFrame(HeadersFrameType, EndHeadersFlag, 1, fields),
+            .. EncodeFrame(DataFrameType, EndStreamFlag, 1, new byte[5]),      // not compressed, 0 bytes
         ];
     }
 

@@ -21,8 +21,8 @@ public sealed class RoleAssignmentsTests
         Assert.Equal(Role.Admin, assignments.ResolveRole(CreateProcessCaller(0)).Role);
         Assert.Equal(Role.Admin, assignments.ResolveRole(CreateProcessCaller(DaemonUserId)).Role);
         Assert.Equal(Role.Unspecified, assignments.ResolveRole(CreateProcessCaller(1000)).Role);
-        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new Caller.Certificate(["a"])).Role);
-        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new Caller.Anonymous()).Role);
+        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new ApiCaller.Certificate(["a"])).Role);
+        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new ApiCaller.Anonymous()).Role);
     }
 
     [Fact]
@@ -43,10 +43,10 @@ public sealed class RoleAssignmentsTests
     {
         var assignments = CreateAssignments((Role.Admin, "user:alice"), (Role.Operate, "cert:bob"), (Role.Read, "others"));
 
-        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new Caller.Certificate(["alice"])).Role);
+        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new ApiCaller.Certificate(["alice"])).Role);
         Assert.Equal(Role.Read, assignments.ResolveRole(CreateProcessCaller(1001)).Role);
-        Assert.Equal(Role.Operate, assignments.ResolveRole(new Caller.Certificate(["x", "BOB"])).Role);
-        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new Caller.Certificate([])).Role);
+        Assert.Equal(Role.Operate, assignments.ResolveRole(new ApiCaller.Certificate(["x", "BOB"])).Role);
+        Assert.Equal(Role.Unspecified, assignments.ResolveRole(new ApiCaller.Certificate([])).Role);
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class RoleAssignmentsTests
     {
         var assignments = CreateAssignments((Role.Read, "cert:*"));
 
-        Assert.Equal(Role.Read, assignments.ResolveRole(new Caller.Certificate(["whoever"])).Role);
+        Assert.Equal(Role.Read, assignments.ResolveRole(new ApiCaller.Certificate(["whoever"])).Role);
         Assert.Equal(Role.Unspecified, assignments.ResolveRole(CreateProcessCaller(1000)).Role);
         Assert.False(assignments.AllowsOtherUsers);
     }
@@ -78,14 +78,14 @@ public sealed class RoleAssignmentsTests
             (Role.Read, "others"), (Role.App, "user:alice"), (Role.Operate, "group:ops"), (Role.Admin, "user:1001"),
             (Role.Read, "cert:*"), (Role.App, "cert:a.example"), (Role.Operate, "cert:spiffe://x/b"), (Role.Admin, "group:dev"),
         ];
-        (Caller Caller, string[] Matches)[] callers =
+        (ApiCaller Caller, string[] Matches)[] callers =
         [
             (CreateProcessCaller(1000), ["others", "user:alice"]),
             (CreateProcessCaller(1000, 50), ["others", "user:alice", "group:ops"]),
             (CreateProcessCaller(1001, 1001, 51), ["others", "user:1001", "group:dev"]),
-            (new Caller.Certificate(["a.example"]), ["cert:*", "cert:a.example"]),
-            (new Caller.Certificate(["spiffe://x/b", "a.example"]), ["cert:*", "cert:a.example", "cert:spiffe://x/b"]),
-            (new Caller.Anonymous(), []),
+            (new ApiCaller.Certificate(["a.example"]), ["cert:*", "cert:a.example"]),
+            (new ApiCaller.Certificate(["spiffe://x/b", "a.example"]), ["cert:*", "cert:a.example", "cert:spiffe://x/b"]),
+            (new ApiCaller.Anonymous(), []),
         ];
         for (var set = 0; set < 1 << all.Length; set++)
         {
@@ -102,5 +102,5 @@ public sealed class RoleAssignmentsTests
     private static RoleAssignments CreateAssignments(params (Role Role, string Text)[] grants) =>
         new(grants.Select((each, index) => RoleGrant.Parse(each.Role, each.Text, $"api.roles[{index}]")!), Accounts, DaemonUserId);
 
-    private static Caller.Process CreateProcessCaller(uint user, uint? group = null, params uint[] groups) => new(new UnixPeer(77, user, group ?? user), groups);
+    private static ApiCaller.Process CreateProcessCaller(uint user, uint? group = null, params uint[] groups) => new(new UnixPeer(77, user, group ?? user), groups);
 }

@@ -23,7 +23,7 @@ public sealed class TlsTests
     [InlineData("cn", new[] { "10.0.0.7" }, "cert:cn")]
     public async Task Certificate_identity_is_its_uri_then_its_dns_name_then_its_common_name(string name, string[] alternatives, string identity)
     {
-        await using var server = await AccessServer.StartAsync(roles: "read=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:*");
 
         var response = await new AdminService.AdminServiceClient(server.ConnectRemote(name, alternatives)).WhoAmIAsync(new WhoAmIRequest());
 
@@ -46,7 +46,7 @@ public sealed class TlsTests
         var authority = CertificateAuthority.Create("test", DateTimeOffset.UtcNow, TimeSpan.FromDays(9));
         void Renew(TimeSpan lifetime)
         {
-            var issued = AccessServer.Issue(authority, CertificateUse.Node, "n1", [], lifetime);
+            var issued = AccessControlTestServer.IssueCertificate(authority, CertificateUse.Node, "n1", [], lifetime);
             Write("new.key", issued.KeyPem);
             Write("new.pem", issued.CertificatePem);
         }
@@ -67,9 +67,9 @@ public sealed class TlsTests
     [Fact]
     public async Task Client_without_a_certificate_or_with_one_from_another_CA_fails_the_handshake()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var other = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // same name as the server's CA
-        var foreign = server.WriteTlsFiles("foreign", AccessServer.Issue(other, CertificateUse.Client, "ops", []), server.Path("ca.pem"));
+        var foreign = server.WriteTlsFiles("foreign", AccessControlTestServer.IssueCertificate(other, CertificateUse.Client, "ops", []), server.GetFilePath("ca.pem"));
 
         var foreignCaFailure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, foreign));
         var noCertificateFailure = await Assert.ThrowsAnyAsync<Exception>(() => HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13 }));
@@ -79,20 +79,20 @@ public sealed class TlsTests
         var rejections = server.Log.GetLines(6055);
         Assert.Contains(rejections, line => line.Contains("its certificate (CN=ops) is not valid", StringComparison.Ordinal));
         Assert.Contains(rejections, line => line.Contains("it has no certificate", StringComparison.Ordinal));
-        Assert.Equal(0, server.Control.DeniedCount);
+        Assert.Equal(0, server.Control.DeniedCallCount);
     }
 
     [Fact]
     public async Task Expired_or_non_client_certificate_fails_the_handshake()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         using var signer = X509Certificate2.CreateFromPem(server.Authority.CertificatePem, server.Authority.KeyPem);
         var expired = CertificateAuthority.Issue(signer, CertificateUse.Client, "ended", [], DateTimeOffset.UtcNow, TimeSpan.FromMinutes(-1));
         var selfSigned = CertificateAuthority.Create("self", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
 
         foreach (var (name, issued) in new[] { ("ended", expired), ("self", selfSigned) })
         {
-            var failure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, server.WriteTlsFiles(name, issued, server.Path("ca.pem"))));
+            var failure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, server.WriteTlsFiles(name, issued, server.GetFilePath("ca.pem"))));
             Assert.True(failure.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, failure.ToString());
         }
     }
@@ -100,7 +100,7 @@ public sealed class TlsTests
     [Fact]
     public async Task Tls_versions_before_1_3_are_rejected()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var files = server.IssueClientFiles("old");
         using var certificate = X509Certificate2.CreateFromPemFile(files.Certificate, files.Key);
 
@@ -111,12 +111,12 @@ public sealed class TlsTests
     [Fact]
     public async Task Client_rejects_a_server_certificate_with_the_wrong_CA_host_name_or_usage()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var good = server.IssueClientFiles("c");
         var other = CertificateAuthority.Create("other", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        server.Write("other.pem", other.CertificatePem);
+        server.ReplaceFileAtomically("other.pem", other.CertificatePem);
 
-        var authority = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good with { Authorities = server.Path("other.pem") }));
+        var authority = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good with { Authorities = server.GetFilePath("other.pem") }));
         ReplaceServerCertificate(server, CertificateUse.Node, ["another.host"]);
         var name = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good));
         ReplaceServerCertificate(server, CertificateUse.Client, ["127.0.0.1"]);
@@ -130,7 +130,7 @@ public sealed class TlsTests
     [Fact]
     public async Task Server_certificate_rotates_without_ending_calls_and_invalid_files_are_ignored()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var files = server.IssueClientFiles("c");
         using var running = new MembershipService.MembershipServiceClient(server.ConnectRemote(files)).WatchViews(new WatchViewsRequest());
         Assert.True(await running.ResponseStream.MoveNext(CancellationToken.None));
@@ -138,7 +138,7 @@ public sealed class TlsTests
         var before = await GetServerSerialNumberAsync(server, files);
         ReplaceServerCertificate(server, CertificateUse.Node, ["127.0.0.1"]);
         var after = await GetServerSerialNumberAsync(server, files);
-        server.Write("node.pem", "garbage");
+        server.ReplaceFileAtomically("node.pem", "garbage");
         var garbled = await GetServerSerialNumberAsync(server, files);
 
         Assert.NotEqual(before, after);
@@ -149,20 +149,20 @@ public sealed class TlsTests
     [Fact]
     public async Task Removing_a_CA_disconnects_only_the_clients_whose_certificates_it_signed()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var second = CertificateAuthority.Create("second", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        server.Write("both.pem", server.Authority.CertificatePem + second.CertificatePem);
-        server.Write("ca.pem", server.Authority.CertificatePem + second.CertificatePem);
+        server.ReplaceFileAtomically("both.pem", server.Authority.CertificatePem + second.CertificatePem);
+        server.ReplaceFileAtomically("ca.pem", server.Authority.CertificatePem + second.CertificatePem);
         server.Listener.Refresh();
-        using var first = Watch(server, server.IssueClientFiles("first") with { Authorities = server.Path("both.pem") });
-        using var other = Watch(server, server.WriteTlsFiles("other", AccessServer.Issue(second, CertificateUse.Client, "other", []), server.Path("both.pem")));
+        using var first = Watch(server, server.IssueClientFiles("first") with { Authorities = server.GetFilePath("both.pem") });
+        using var other = Watch(server, server.WriteTlsFiles("other", AccessControlTestServer.IssueCertificate(second, CertificateUse.Client, "other", []), server.GetFilePath("both.pem")));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(await other.ResponseStream.MoveNext(CancellationToken.None));
 
-        server.Write("ca.pem", server.Authority.CertificatePem);
+        server.ReplaceFileAtomically("ca.pem", server.Authority.CertificatePem);
         server.Listener.Refresh();
 
-        await Assert.ThrowsAsync<RpcException>(() => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.WaitTimeout));
+        await Assert.ThrowsAsync<RpcException>(() => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessControlTestServer.WaitTimeout));
         Assert.False(first.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
         Assert.Contains(server.Log.GetLines(6055), line => line.Contains("is no longer signed by a trusted CA", StringComparison.Ordinal));
     }
@@ -170,10 +170,10 @@ public sealed class TlsTests
     [Fact]
     public async Task Client_certified_by_an_intermediate_CA_stays_connected_after_a_reload()
     {
-        await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var (root, intermediate, leaf) = IssueWithIntermediateCa();
-        server.Write("ca.pem", server.Authority.CertificatePem + root.ExportCertificatePem() + "\n");
-        var files = server.WriteTlsFiles("leaf", leaf with { CertificatePem = leaf.CertificatePem + intermediate.CertificatePem }, server.Path("ca.pem"));
+        server.ReplaceFileAtomically("ca.pem", server.Authority.CertificatePem + root.ExportCertificatePem() + "\n");
+        var files = server.WriteTlsFiles("leaf", leaf with { CertificatePem = leaf.CertificatePem + intermediate.CertificatePem }, server.GetFilePath("ca.pem"));
         using var watch = Watch(server, files);
         Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None));
 
@@ -191,7 +191,7 @@ public sealed class TlsTests
         var root = CreateCaRequest("CN=root", rootKey).CreateSelfSigned(DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddHours(1));
         using var signed = CreateCaRequest("CN=between", key).Create(root, DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddMinutes(50), [7]);
         var intermediate = CertificateAuthority.Create("any", DateTimeOffset.UtcNow, TimeSpan.FromDays(1)) with { CertificatePem = signed.ExportCertificatePem() + "\n", KeyPem = key.ExportPkcs8PrivateKeyPem() };
-        return (root, intermediate, AccessServer.Issue(intermediate, CertificateUse.Client, "leaf", [], TimeSpan.FromMinutes(10)));
+        return (root, intermediate, AccessControlTestServer.IssueCertificate(intermediate, CertificateUse.Client, "leaf", [], TimeSpan.FromMinutes(10)));
     }
 
     private static CertificateRequest CreateCaRequest(string name, ECDsa key)
@@ -220,7 +220,7 @@ public sealed class TlsTests
     [Fact]
     public async Task Listener_waiting_for_an_address_rejects_connections_to_addresses_outside_its_network()
     {
-        await using var server = await AccessServer.StartAsync(within: IPNetwork.Parse("127.0.0.1/32"), roles: "read=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(within: IPNetwork.Parse("127.0.0.1/32"), roles: "read=cert:*");
         var files = server.IssueClientFiles("c");
 
         var served = await new AdminService.AdminServiceClient(server.ConnectRemote(files, "127.0.0.1")).WhoAmIAsync(new WhoAmIRequest());
@@ -233,7 +233,7 @@ public sealed class TlsTests
     [Fact]
     public async Task Connections_over_the_per_source_limit_are_rejected_and_existing_ones_stay_open()
     {
-        await using var server = await AccessServer.StartAsync(new ConnectionLimits(10, 2), roles: "read=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(new ConnectionLimits(10, 2), roles: "read=cert:*");
         using var first = Watch(server, server.IssueClientFiles("c"));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         using var idle = new TcpClient();
@@ -251,11 +251,11 @@ public sealed class TlsTests
     [Fact]
     public async Task Client_that_connects_and_sends_nothing_is_disconnected()
     {
-        await using var server = await AccessServer.StartAsync(roles: "read=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:*");
         using var silent = new TcpClient();
         await silent.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
 
-        var read = await silent.GetStream().ReadAsync(new byte[1]).AsTask().WaitAsync(AccessServer.WaitTimeout);
+        var read = await silent.GetStream().ReadAsync(new byte[1]).AsTask().WaitAsync(AccessControlTestServer.WaitTimeout);
 
         Assert.Equal(0, read);
     }
@@ -264,14 +264,14 @@ public sealed class TlsTests
     [Fact]
     public async Task Client_that_never_reads_a_long_stream_is_disconnected_after_the_timeout()
     {
-        await using var server = await AccessServer.StartAsync(roles: "app=cert:*");
+        await using var server = await AccessControlTestServer.StartAsync(roles: "app=cert:*");
         var files = server.IssueClientFiles("deaf");
         await using var nonReadingClient = await TlsChannel.ConnectAsync(server.TcpAddress, files, CancellationToken.None);
 
         await nonReadingClient.WriteAsync(RawHttp2.EncodeCall("/membership.v1.MembershipService/Subscribe"));
-        await server.Services.FloodBegan.WaitAsync(AccessServer.WaitTimeout);
+        await server.Services.SubscribeStarted.WaitAsync(AccessControlTestServer.WaitTimeout);
         var startedAt = Stopwatch.GetTimestamp();
-        await server.Services.FloodEnded.WaitAsync(AccessServer.WaitTimeout);
+        await server.Services.SubscribeEnded.WaitAsync(AccessControlTestServer.WaitTimeout);
         await EventuallyAsync(() => server.Listener.Count == 0);   // the connection is cleaned up shortly afterwards
 
         Assert.True(Stopwatch.GetElapsedTime(startedAt) >= HalfOpenConnections.CutAfter / 2);
@@ -304,50 +304,50 @@ public sealed class TlsTests
         string GetLoadError() => Assert.Throws<TlsFileException>(() => TlsIdentity.Load(files)).Message;
     }
 
-    private static async Task<WhoAmIResponse> WhoAmI(AccessServer server, TlsFiles files)
+    private static async Task<WhoAmIResponse> WhoAmI(AccessControlTestServer server, TlsFiles files)
     {
         using var channel = TlsChannel.Open(server.TcpAddress, files);
-        using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+        using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
         return await new AdminService.AdminServiceClient(channel).WhoAmIAsync(new WhoAmIRequest(), cancellationToken: timeout.Token);
     }
 
-    private static AsyncServerStreamingCall<WatchViewsResponse> Watch(AccessServer server, TlsFiles files) =>
+    private static AsyncServerStreamingCall<WatchViewsResponse> Watch(AccessControlTestServer server, TlsFiles files) =>
         new MembershipService.MembershipServiceClient(server.ConnectRemote(files)).WatchViews(new WatchViewsRequest());
 
-    private static void ReplaceServerCertificate(AccessServer server, CertificateUse use, string[] alternatives)
+    private static void ReplaceServerCertificate(AccessControlTestServer server, CertificateUse use, string[] alternatives)
     {
-        var issued = server.Issue(use, "n1", alternatives);
-        server.Write("node.key", issued.KeyPem);
-        server.Write("node.pem", issued.CertificatePem);
+        var issued = server.IssueCertificate(use, "n1", alternatives);
+        server.ReplaceFileAtomically("node.key", issued.KeyPem);
+        server.ReplaceFileAtomically("node.pem", issued.CertificatePem);
     }
 
-    private static async Task<string> GetServerSerialNumberAsync(AccessServer server, TlsFiles files)
+    private static async Task<string> GetServerSerialNumberAsync(AccessControlTestServer server, TlsFiles files)
     {
         await using var stream = await TlsChannel.ConnectAsync(server.TcpAddress, files, CancellationToken.None);
         return stream.RemoteCertificate!.GetSerialNumberString();   // not null, because the handshake succeeded
     }
 
     // In TLS 1.3 the client finishes its handshake before the server checks the client certificate. A rejection therefore shows only on the first read.
-    private static async Task HandshakeAndReadAsync(AccessServer server, SslClientAuthenticationOptions options)
+    private static async Task HandshakeAndReadAsync(AccessControlTestServer server, SslClientAuthenticationOptions options)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
         await using var stream = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null); // this test does not verify the server's certificate
         options.TargetHost = "127.0.0.1";
-        await stream.AuthenticateAsClientAsync(options).WaitAsync(AccessServer.WaitTimeout);
+        await stream.AuthenticateAsClientAsync(options).WaitAsync(AccessControlTestServer.WaitTimeout);
         await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"u8.ToArray());
-        if (await stream.ReadAsync(new byte[9]).AsTask().WaitAsync(AccessServer.WaitTimeout) == 0) throw new IOException("the server closed the connection");
+        if (await stream.ReadAsync(new byte[9]).AsTask().WaitAsync(AccessControlTestServer.WaitTimeout) == 0) throw new IOException("the server closed the connection");
     }
 
     private static async Task EventuallyAsync(Func<bool> condition)
     {
-        using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+        using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
         while (!condition()) await Task.Delay(20, timeout.Token);
     }
 
     private static async Task<RpcException> EventuallyFailsAsync(Func<Task<WhoAmIResponse>> call)
     {
-        using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+        using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
         while (true)
         {
             timeout.Token.ThrowIfCancellationRequested();

@@ -52,7 +52,7 @@ public sealed class AgentCheckTests : IDisposable
         var file = ConfigurationReader.Read("m.yaml", System.Text.Encoding.UTF8.GetBytes(BuildConfiguration(agent, "ip: a")), null).Configuration;
         Assert.NotNull(file);
 
-        var result = (await AgentMetadataQuery.QueryAsync(file, TimeSpan.FromSeconds(2)))[agent];
+        var result = (await FenceAgentMetadataQuery.QueryAsync(file, TimeSpan.FromSeconds(2)))[agent];
 
         Assert.Equal((true, "did not respond within 2s"), (result.IsInstalled, result.Problem));
         var id = File.ReadAllText(child).Trim();

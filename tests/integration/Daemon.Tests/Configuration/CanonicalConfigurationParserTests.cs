@@ -40,8 +40,8 @@ public sealed class CanonicalConfigurationParserTests
         Assert.Equal(text, ConfigurationDigest.ToCanonicalText(parsed));
         Assert.Equal((remote.Digest, remote.RingDigest), (parsed.Digest, parsed.RingDigest));
         Assert.Equal(remote.Timing, parsed.Timing);
-        Assert.Equal(remote.Table.All, parsed.Table.All);
-        Assert.Equal((Local.File, Local.KeyFile, Local.Api, Local.Telemetry, Local.Resources), (parsed.File, parsed.KeyFile, parsed.Api, parsed.Telemetry, parsed.Resources));
+        Assert.Equal(remote.NodeTable.All, parsed.NodeTable.All);
+        Assert.Equal((Local.FilePath, Local.KeyFile, Local.Api, Local.Telemetry, Local.Resources), (parsed.FilePath, parsed.KeyFile, parsed.Api, parsed.Telemetry, parsed.Resources));
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class CanonicalConfigurationParserTests
 
         var parsed = ParseValid(Local, ConfigurationDigest.ToCanonicalText(remote));
 
-        var options = parsed.QuorumOptions(new NodeId(1));
+        var options = parsed.CreateQuorumOptions(new NodeId(1));
         Assert.Equal((WitnessAlgorithm.LastManStanding, 3UL), (options.Witness, options.WitnessVotes));
         Assert.False(parsed.Quorum.Witness?.HasClientCertificate);
         Assert.Contains("quorum.witness.key_file = none\n", EffectiveConfiguration.Format(parsed), StringComparison.Ordinal);
@@ -137,7 +137,7 @@ public sealed class CanonicalConfigurationParserTests
     [Fact]
     public void Text_with_too_many_nodes_or_characters_is_rejected()
     {
-        var text = ConfigurationDigest.ToCanonicalText(ReadValid("", NodeTable.Max));
+        var text = ConfigurationDigest.ToCanonicalText(ReadValid("", NodeTable.NodesMax));
 
         Assert.Null(CanonicalConfigurationParser.Parse(Local, text + "node 65 n65 1 10.0.0.65:5405 [fd00::65]:5405\n", out var tooMany));
         Assert.Null(CanonicalConfigurationParser.Parse(Local, new string('\n', CanonicalConfigurationParser.LengthMax + 1), out var tooLong));
@@ -172,9 +172,9 @@ public sealed class CanonicalConfigurationParserTests
         var configuration = ParseValid(local, text).WithNonVotingNodes(local.Nodes);
 
         Assert.Equal([(1, 1UL, false), (2, 1UL, false), (3, 0UL, true)], configuration.Nodes.Select(node => ((int)node.Id.Value, node.Votes, node.IsNonVotingMember)));
-        Assert.Equal(3, configuration.LinkOptions(new NodeId(3), []).Nodes.Count);
-        Assert.Equal([1UL, 1UL, 0UL], configuration.TotemOptions(new NodeId(3)).Votes);
-        Assert.Equal([new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1)], configuration.QuorumOptions(new NodeId(3)).Voters);
+        Assert.Equal(3, configuration.CreateLinkOptions(new NodeId(3), []).Nodes.Count);
+        Assert.Equal([1UL, 1UL, 0UL], configuration.CreateTotemOptions(new NodeId(3)).Votes);
+        Assert.Equal([new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1)], configuration.CreateQuorumOptions(new NodeId(3)).Voters);
         Assert.Equal(text, ConfigurationDigest.ToCanonicalText(configuration));
     }
 

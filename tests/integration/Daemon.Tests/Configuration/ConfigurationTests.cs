@@ -26,12 +26,12 @@ public sealed class ConfigurationTests
     {
         var configuration = ReadValid(Example);
 
-        Assert.Equal("web", configuration.Cluster);
+        Assert.Equal("web", configuration.ClusterName);
         Assert.Equal("/etc/membership/web.key", configuration.KeyFile);
         Assert.Equal([1, 2, 3], configuration.Nodes.Select(n => (int)n.Id.Value));
         Assert.All(configuration.Nodes, n => Assert.Equal(1UL, n.Votes));
-        Assert.Equal(TimeSpan.FromMilliseconds(1200), configuration.Timing.Consensus);
-        Assert.Equal(2, configuration.LinkOptions(new NodeId(1), []).LinkCount);
+        Assert.Equal(TimeSpan.FromMilliseconds(1200), configuration.Timing.ConsensusTimeout);
+        Assert.Equal(2, configuration.CreateLinkOptions(new NodeId(1), []).LinkCount);
         Assert.Equal("/run/membership/api.sock", configuration.Api.Socket);
     }
 
@@ -45,7 +45,7 @@ public sealed class ConfigurationTests
 
     [Fact]
     public void A_comment_may_begin_with_tabs() =>
-        Assert.Equal("web", ReadValid(WithNodes("\t# the nodes\n  - { name: n1, id: 1, links: [10.0.0.1:5405] }\n \t\t#- { name: n2 }\n\t\n")).Cluster);
+        Assert.Equal("web", ReadValid(WithNodes("\t# the nodes\n  - { name: n1, id: 1, links: [10.0.0.1:5405] }\n \t\t#- { name: n2 }\n\t\n")).ClusterName);
 
     [Theory]
     [InlineData("otlp: \"http://10.0.0.9:4318\"", OtlpProtocol.Http)]
@@ -80,17 +80,17 @@ public sealed class ConfigurationTests
     {
         foreach (var timing in new[] { TimingConfiguration.Fast, TimingConfiguration.Lan, TimingConfiguration.Wan })
         {
-            Assert.True(timing.Consensus >= timing.Token * 1.2, timing.Profile);
-            Assert.True(timing.LinkDown <= timing.Token * 0.75, timing.Profile);
+            Assert.True(timing.ConsensusTimeout >= timing.TokenTimeout * 1.2, timing.Profile);
+            Assert.True(timing.LinkDownTimeout <= timing.TokenTimeout * 0.75, timing.Profile);
         }
     }
 
     [Fact]
     public void Custom_timing_derives_omitted_timeouts_from_the_token_timeout()
     {
-        var timing = ReadValid("timing: { token: 500ms }\n" + WithNodes(Node)).Timing;
+        var timing = ReadValid("timing: { token: 500ms }\n" + WithNodes(NodeYaml)).Timing;
 
-        Assert.Equal(("custom", 600.0, 300.0), (timing.Profile, timing.Consensus.TotalMilliseconds, timing.LinkDown.TotalMilliseconds));
+        Assert.Equal(("custom", 600.0, 300.0), (timing.Profile, timing.ConsensusTimeout.TotalMilliseconds, timing.LinkDownTimeout.TotalMilliseconds));
     }
 
     [Theory]
@@ -98,7 +98,7 @@ public sealed class ConfigurationTests
     [InlineData("# a comment\n", "\n\n")]
     [InlineData("api: { socket: /a }\n", "api: { socket: /b }\n")]
     public void Digest_ignores_formatting_comments_and_node_local_settings(string one, string other) =>
-        Assert.Equal(ReadValid(one + WithNodes(Node)).Digest, ReadValid(other + WithNodes(Node)).Digest);
+        Assert.Equal(ReadValid(one + WithNodes(NodeYaml)).Digest, ReadValid(other + WithNodes(NodeYaml)).Digest);
 
     [Theory]
     [InlineData("timing: fast\n")]
@@ -110,7 +110,7 @@ public sealed class ConfigurationTests
     [InlineData("quorum: { last_man_standing_window: 1s }\n")]
     [InlineData("quorum: { expected_votes_tracking: true }\n")]
     public void Digest_changes_with_settings_that_must_match_on_all_nodes(string extraYaml) =>
-        Assert.NotEqual(ReadValid(WithNodes(Node)).Digest, ReadValid(extraYaml + WithNodes(Node)).Digest);
+        Assert.NotEqual(ReadValid(WithNodes(NodeYaml)).Digest, ReadValid(extraYaml + WithNodes(NodeYaml)).Digest);
 
     [Fact]
     public void Error_for_an_unlisted_local_node_suggests_a_configured_name()
@@ -150,7 +150,7 @@ public sealed class ConfigurationTests
     {
         var result = Read(string.Concat(Enumerable.Range(0, 300).Select(i => $"zz{i}: 1\n")));
 
-        Assert.Equal(ConfigurationErrorList.MaxListed + 1, result.Errors.Count);
+        Assert.Equal(ConfigurationErrorList.MaxListedErrors + 1, result.Errors.Count);
         Assert.Contains("more errors are not listed", result.Errors[^1].Text, StringComparison.Ordinal);
     }
 
@@ -205,7 +205,7 @@ public sealed class ConfigurationTests
 
         var configuration = ReadValid(Quorum + WithNodes(nodes));
 
-        var options = configuration.QuorumOptions(new NodeId(2));
+        var options = configuration.CreateQuorumOptions(new NodeId(2));
         Assert.Equal((true, 5UL, true, WitnessAlgorithm.FiftyFiftySplit, 1UL), (options.WaitForAll, options.ExpectedVotes, options.TrackExpectedVotes, options.Witness, options.WitnessVotes));
         var witness = configuration.Quorum.Witness!;
         Assert.Equal(("2001:db8::7", 5403, TimeSpan.FromSeconds(3), "/etc/membership/ca.pem", "/etc/n1.pem"), (witness.Host, witness.Port, witness.Timeout, witness.Tls.Authorities, witness.Tls.Certificate));
@@ -221,7 +221,7 @@ public sealed class ConfigurationTests
     [Fact]
     public void Two_node_mode_enables_wait_for_all_by_default()
     {
-        var two = Node + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
+        var two = NodeYaml + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
 
         Assert.True(ReadValid("quorum: { mode: two-node }\n" + WithNodes(two)).Quorum.WaitForAll);
         Assert.False(ReadValid("quorum: { mode: two-node, wait_for_all: false }\n" + WithNodes(two)).Quorum.WaitForAll);
@@ -231,7 +231,7 @@ public sealed class ConfigurationTests
     [Fact]
     public void Two_nodes_without_a_quorum_section_cause_a_warning()
     {
-        var two = Node + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
+        var two = NodeYaml + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
 
         var warning = Assert.Single(Read(WithNodes(two)).Warnings);
 
@@ -242,7 +242,7 @@ public sealed class ConfigurationTests
     [Fact]
     public void Mixing_loopback_and_routable_addresses_causes_a_warning()
     {
-        var nodes = Node + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"127.0.0.1:5405\"] }\n";
+        var nodes = NodeYaml + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"127.0.0.1:5405\"] }\n";
 
         var warning = Assert.Single(Read(WithNodes(nodes)).Warnings);
 
@@ -251,7 +251,7 @@ public sealed class ConfigurationTests
 
     private static readonly byte[] SpecialBytes = [.. " \t\n:{}[]\"'#&*!|>-,?%@`a1\\\0\u007f"u8];
 
-    private const string Node = "  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n";
+    private const string NodeYaml = "  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n";
 
     private static string WithNodes(string nodes) => $"cluster: web\nkey_file: k\nnodes:\n{nodes}\n";
 

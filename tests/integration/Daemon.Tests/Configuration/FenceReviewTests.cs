@@ -42,7 +42,7 @@ public sealed partial class FenceReviewTests : IDisposable
         var problem = Assert.Single(problems);
         Assert.Equal(("fence-timeout:n1", $"Set off_within: {expected} for this device."), (problem.Id, problem.NextStep));
         Assert.StartsWith("A fence device of each of n1, n2 and n3 may take", problem.Text, StringComparison.Ordinal);
-        await AssertNoFindingsAsync(3, $"{{ {device}{OffWithin().Replace(extraYaml, "")}, off_within: {expected} }}");
+        await AssertNoFindingsAsync(3, $"{{ {device}{OffWithinRegex().Replace(extraYaml, "")}, off_within: {expected} }}");
     }
 
     [Theory]
@@ -127,10 +127,10 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("{ agent: /a, cuts: power, ip: x, username: 1 }", "{ agent: /a, cuts: power, ip: x, username: 2 }", false, false)]
     public void Device_shared_by_two_nodes_is_reported_and_not_used_as_their_first_level(string one, string other, bool isShared, bool isRefused)
     {
-        Write([one, other, "{ agent: fence_ipmilan, ip: third }"]);
+        WriteConfiguration([one, other, "{ agent: fence_ipmilan, ip: third }"]);
 
         string[] expected = isShared ? ["fence-shared:n1", "fence-shared:n2"] : [];
-        Assert.Equal(expected, DetectProblems(new Dictionary<string, AgentQueryResult>()).Select(static problem => problem.Id));
+        Assert.Equal(expected, DetectProblems(new Dictionary<string, FenceAgentQueryResult>()).Select(static problem => problem.Id));
         Assert.Equal([isRefused, isRefused, false], Enumerable.Range(0, 3).Select(node => GetKeeperDevice(node).Refusal is not null));
     }
 
@@ -198,7 +198,7 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("secret_files: { community: [s] }", "secret_files.community is a list")]
     public void Invalid_secret_files_entry_is_an_error(string settings, string expected)
     {
-        Write([$"{{ agent: fence_apc, {settings} }}"]);
+        WriteConfiguration([$"{{ agent: fence_apc, {settings} }}"]);
 
         Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Errors).ToString(), StringComparison.Ordinal);
     }
@@ -220,7 +220,7 @@ public sealed partial class FenceReviewTests : IDisposable
     }
 
     /// <summary>Writes the configuration file, which is world-readable when newly created. In a device, @ is replaced by the node's id.</summary>
-    private void Write(IEnumerable<string> fences, string extraYaml = "")
+    private void WriteConfiguration(IEnumerable<string> fences, string extraYaml = "")
     {
         var nodes = fences.Select(static (fence, i) =>
             $"  - {{ name: n@, id: @, links: [\"127.0.0.@:5405\"], fence: {fence} }}\n".Replace("@", $"{i + 1}", StringComparison.Ordinal));
@@ -232,11 +232,11 @@ public sealed partial class FenceReviewTests : IDisposable
     /// <summary>Returns the exit code and the fencing-related lines of --check-config, and the problems that a daemon started with the file reports.</summary>
     private async Task<(int Code, string[] Lines, Problem[] Problems)> ReviewAsync(int nodes, string fence, string extraYaml = "")
     {
-        Write(Enumerable.Repeat(fence, nodes), extraYaml);
+        WriteConfiguration(Enumerable.Repeat(fence, nodes), extraYaml);
         using var errors = new StringWriter();
         var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", YamlFile]), TextWriter.Null, errors);
         var lines = errors.ToString().Replace($"{_folder}/", "", StringComparison.Ordinal).Split('\n');
-        var agents = await AgentMetadataQuery.QueryAsync(LoadConfiguration(), AgentMetadataQuery.Timeout);
+        var agents = await FenceAgentMetadataQuery.QueryAsync(LoadConfiguration(), FenceAgentMetadataQuery.Timeout);
         return (code, [.. lines.Where(static line => line.Contains("].fence", StringComparison.Ordinal))], DetectProblems(agents));
     }
 
@@ -248,10 +248,10 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal(0, code);
     }
 
-    private Problem[] DetectProblems(IReadOnlyDictionary<string, AgentQueryResult> agents) => [.. FenceSetupProblems.Detect(new ProblemScenario(3).Facts with
+    private Problem[] DetectProblems(IReadOnlyDictionary<string, FenceAgentQueryResult> agents) => [.. FenceSetupProblems.Detect(new ProblemFactsBuilder(3).Facts with
     {
         Configuration = LoadConfiguration(),
-        Host = HostFacts.Healthy with { Agents = agents, IsFileExposed = FenceReview.IsReadableByOthers(YamlFile) },
+        Host = HostFacts.Healthy with { FenceAgentMetadata = agents, IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(YamlFile) },
     })];
 
     /// <summary>Reads the configuration file as the daemon does at startup or on reload.</summary>
@@ -266,5 +266,5 @@ public sealed partial class FenceReviewTests : IDisposable
     private FenceDeviceSpec GetKeeperDevice(int node) => KeeperFencingClient.CreateCommand(LoadConfiguration().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
 
     [GeneratedRegex(@", off_within: \w+")]
-    private static partial Regex OffWithin();
+    private static partial Regex OffWithinRegex();
 }

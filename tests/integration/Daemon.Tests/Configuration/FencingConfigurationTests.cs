@@ -26,13 +26,13 @@ public sealed class FencingConfigurationTests
     {
         var nodes = ReadValid(NodesWithEveryKey).Nodes;
 
-        Assert.Equal([2, 1], nodes[0].Fence.Select(static level => level.Count));
-        Assert.Equal(["ip=10.0.9.2", "plug=3"], Parameters(nodes[0].Fence[0][1]));
-        var ipmi = nodes[0].Fence[1][0];
+        Assert.Equal([2, 1], nodes[0].FencingLevels.Select(static level => level.Count));
+        Assert.Equal(["ip=10.0.9.2", "plug=3"], Parameters(nodes[0].FencingLevels[0][1]));
+        var ipmi = nodes[0].FencingLevels[1][0];
         Assert.Equal(("fence_ipmilan", "/etc/membership/ipmi.secret", TimeSpan.FromSeconds(15), true), (ipmi.Agent, ipmi.SecretFile, ipmi.OffWithin, ipmi.StaysOff));
         Assert.Equal(["ip=10.0.9.11", "lanplus=true", "username=ha"], Parameters(ipmi));
         Assert.Equal([new WatchdogConfiguration("/dev/watchdog", false), new WatchdogConfiguration("/dev/watchdog1", true), null], nodes.Select(static node => node.Watchdog));
-        var only = Assert.Single(Assert.Single(nodes[2].Fence));
+        var only = Assert.Single(Assert.Single(nodes[2].FencingLevels));
         Assert.Equal((null, TimeSpan.FromSeconds(10), false), (only.SecretFile, only.OffWithin, only.StaysOff));
 
         static IEnumerable<string> Parameters(FenceDevice device) => device.Parameters.Select(static each => $"{each.Key}={each.Value}");
@@ -79,7 +79,7 @@ public sealed class FencingConfigurationTests
 
         var differences = ConfigurationDifferences.Compare(before, after).ToDictionary(static each => each.What, static each => each.File);
         var text = EffectiveConfiguration.Format(after);
-        var json = EffectiveConfiguration.Json("m.yaml", new ConfigurationResult(after, [], []), self: null, effective: true);
+        var json = EffectiveConfiguration.FormatCheckResultJson("m.yaml", new ConfigurationResult(after, [], []), self: null, effective: true);
 
         Assert.Equal(["fencing.for_locks", "nodes.n1.fence", "nodes.n2.watchdog"], differences.Keys.Order(StringComparer.Ordinal));
         Assert.Equal("fence_pve ip=10.0.9.1 token_secret=(hidden) secret_file /s off_within 10s after on", differences["nodes.n1.fence"]);

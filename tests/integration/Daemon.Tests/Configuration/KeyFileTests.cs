@@ -16,7 +16,7 @@ public sealed class KeyFileTests
 
         var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes($"# keys of web\n\n 7  active\t{Secrets[0]}  # the new one\r\n1 accepted {Secrets[1]}\n"), errors);
 
-        Assert.True(errors.IsEmpty);
+        Assert.True(errors.HasNoErrors);
         Assert.Equal([(7, true), (1, false)], keys.Select(k => ((int)k.Id, k.Active)));
         Assert.Equal(SHA256.HashData([1]), keys[0].Secret);
     }
@@ -115,7 +115,7 @@ public sealed class KeyFileTests
     public void GetOwnerId_returns_the_user_id_of_the_files_owner()
     {
         var path = Path.GetTempFileName();
-        Assert.Equal(UnixPeer.OwnUserId, FileOwner.GetOwnerId(path));
+        Assert.Equal(UnixPeer.OwnUserId, SecretFilePermissions.GetOwnerId(path));
         File.Delete(path);
     }
 }

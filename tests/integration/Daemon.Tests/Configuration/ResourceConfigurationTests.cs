@@ -198,7 +198,7 @@ public sealed class ResourceConfigurationTests
         var result = Read(SectionWithEveryKey);
 
         var text = EffectiveConfiguration.Format(result.Configuration!);
-        var json = JsonDocument.Parse(EffectiveConfiguration.Json("m.yaml", result, self: null, effective: true)).RootElement.GetProperty("effective");
+        var json = JsonDocument.Parse(EffectiveConfiguration.FormatCheckResultJson("m.yaml", result, self: null, effective: true)).RootElement.GetProperty("effective");
 
         Assert.Contains("\nresources = 5\n", text, StringComparison.Ordinal);
         Assert.Contains("\nresource web-ip = ip prefer n1 failback always restarts 3 stop_timeout 60s exclusive false {\"address\":\"10.0.0.100/24\",\"interface\":\"eth0\"}\n", text, StringComparison.Ordinal);

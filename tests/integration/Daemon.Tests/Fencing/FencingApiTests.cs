@@ -51,13 +51,13 @@ public sealed class FencingApiTests
     private static FencingApi CreateApi(TelemetryTestNode node, bool hasDevice, uint protocolVersion, bool isReachable)
     {
         var first = node.Configuration.Nodes[0];
-        var current = new CurrentConfiguration(node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, Fence = hasDevice ? [[Bmc]] : [] }] });
+        var current = new CurrentConfiguration(node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, FencingLevels = hasDevice ? [[Bmc]] : [] }] });
         var quorumStates = new QuorumHistory(new ViewHistory());
         quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = protocolVersion }, 0, 0);
-        var feed = new ResourceFeed(null);
-        feed.States.Add(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
+        var feed = new ResourceOutputRouter(null);
+        feed.StateHistory.Add(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
-            first.Id, new ResourceOperations(node.Host, feed, TimeProvider.System), current, feed.States, quorumStates, new FencingStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), quorumStates, static _ => null),
-            new FenceDeviceTester(node.Host, feed.Fencing), new FencingHistory(node.Path("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System), TimeProvider.System);
+            first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory, quorumStates, new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
+            new FenceDeviceTester(node.Host, feed.FencingClient), new FencingHistory(node.GetFilePath("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System), TimeProvider.System);
     }
 }

@@ -8,11 +8,11 @@ namespace Membership.Daemon.Tests.Fencing;
 /// <summary>Tests how the fencing history is derived from the replicated failover state and how it is persisted.</summary>
 public sealed class FencingHistoryTests : IDisposable
 {
-    private static readonly LogPosition At = new(4, 17);
+    private static readonly LogPosition SampleLogPosition = new(4, 17);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-fencing-");
     private readonly ManualTimeProvider _time = new();
-    private int _failures;
+    private int _failureCount;
 
     public void Dispose() => _directory.Delete(recursive: true);
 
@@ -21,12 +21,12 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = At }));
-        var started = Assert.Single(history.Events);
-        history.Update(State(MissingNode() with { Shots = [At], Outcome = "node 1 says that it is off" }));
+        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition }));
+        var started = Assert.Single(history.Records);
+        history.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "node 1 says that it is off" }));
 
         Assert.Equal(("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL), (started.Machine, started.By, started.Why, started.Outcome, started.Era, started.Place));
-        Assert.Equal(started with { Outcome = "n1 says that it is off" }, Assert.Single(history.Events));
+        Assert.Equal(started with { Outcome = "n1 says that it is off" }, Assert.Single(history.Records));
     }
 
     [Fact]
@@ -34,10 +34,10 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = At }));
+        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition }));
         history.Update(State(MissingNode()));
 
-        Assert.Equal("cancelled: the node rejoined first, or fencing was no longer required", Assert.Single(history.Events).Outcome);
+        Assert.Equal("cancelled: the node rejoined first, or fencing was no longer required", Assert.Single(history.Records).Outcome);
     }
 
     [Fact]
@@ -45,9 +45,9 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shots = [At], Outcome = "it is off" }));
+        history.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "it is off" }));
 
-        var recorded = Assert.Single(history.Events);
+        var recorded = Assert.Single(history.Records);
         Assert.Equal(("n2", "", "it is off"), (recorded.Machine, recorded.By, recorded.Outcome));
     }
 
@@ -57,23 +57,23 @@ public sealed class FencingHistoryTests : IDisposable
         var history = CreateHistory();
         var stuck = Db with { State = ResourceState.Stopping, Owner = new NodeId(2), LostWith = null };
 
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = At, IsWantedOff = true }));
+        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition, IsWantedOff = true }));
         history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
 
-        Assert.Equal(["requested by an operator", "db failed to stop on the node"], history.Events.Select(static operation => operation.Why));
+        Assert.Equal(["requested by an operator", "db failed to stop on the node"], history.Records.Select(static operation => operation.Why));
     }
 
     [Fact]
     public void Fencing_history_survives_a_restart_in_an_owner_only_file()
     {
-        CreateHistory().Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = At }));
-        var file = Path.Combine(_directory.FullName, FencingHistory.Name);
+        CreateHistory().Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition }));
+        var file = Path.Combine(_directory.FullName, FencingHistory.FileName);
 
         var next = CreateHistory();
         next.Load();
-        next.Update(State(MissingNode() with { Shots = [At], Outcome = "it is off" }));
+        next.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "it is off" }));
 
-        Assert.Equal("it is off", Assert.Single(next.Events).Outcome);
+        Assert.Equal("it is off", Assert.Single(next.Records).Outcome);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
         Assert.Single(File.ReadAllLines(file));
     }
@@ -81,25 +81,25 @@ public sealed class FencingHistoryTests : IDisposable
     [Fact]
     public void Malformed_lines_are_skipped_and_the_oldest_records_are_dropped()
     {
-        var file = Path.Combine(_directory.FullName, FencingHistory.Name);
-        for (ulong step = 1; step <= FencingHistory.EventsMax + 3; step++) CreateHistory(load: true).Update(State(MissingNode() with { Shots = [new LogPosition(4, step)], Outcome = "it is off" }));
+        var file = Path.Combine(_directory.FullName, FencingHistory.FileName);
+        for (ulong step = 1; step <= FencingHistory.RecordsMax + 3; step++) CreateHistory(load: true).Update(State(MissingNode() with { Shots = [new LogPosition(4, step)], Outcome = "it is off" }));
         File.AppendAllText(file, "{}\n{\"at\":\n\0\n");
 
         var history = CreateHistory(load: true);
 
-        Assert.Equal((FencingHistory.EventsMax, 4UL), (history.Events.Count, history.Events[0].Place));
-        Assert.Equal(0, _failures);
+        Assert.Equal((FencingHistory.RecordsMax, 4UL), (history.Records.Count, history.Records[0].Place));
+        Assert.Equal(0, _failureCount);
     }
 
     [Fact]
     public void Write_failure_is_reported_and_the_record_is_kept_in_memory()
     {
-        Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.Name));   // a directory at the file's path makes every write fail
+        Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.FileName));   // a directory at the file's path makes every write fail
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shots = [At] }));
+        history.Update(State(MissingNode() with { Shots = [SampleLogPosition] }));
 
-        Assert.Equal((1, 1), (history.Events.Count, _failures));
+        Assert.Equal((1, 1), (history.Records.Count, _failureCount));
     }
 
     private static readonly ResourceStatus Db = new(
@@ -111,7 +111,7 @@ public sealed class FencingHistoryTests : IDisposable
 
     private FencingHistory CreateHistory(bool load = false)
     {
-        var history = new FencingHistory(_directory.FullName, static node => $"n{node}", static text => Daemon.Views.ReplicatedText.WithNames(text, static node => $"n{node}"), () => _failures++, _time);
+        var history = new FencingHistory(_directory.FullName, static node => $"n{node}", static text => Daemon.Views.ReplicatedText.ReplaceNodeIdsWithNames(text, static node => $"n{node}"), () => _failureCount++, _time);
         if (load) history.Load();
         return history;
     }

@@ -64,10 +64,10 @@ public sealed class FencingStateMapperTests
     {
         var nodes = string.Concat(Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
         var read = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // not null: the file is valid
-        var current = new CurrentConfiguration(read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { Fence = [[Bmc]] } : node)] });
+        var current = new CurrentConfiguration(read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { FencingLevels = [[Bmc]] } : node)] });
         var quorumStates = new QuorumHistory(new ViewHistory());
         quorumStates.Add(new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, []), 0, 0);
-        var mapper = new FencingStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), quorumStates, static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);
+        var mapper = new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);
         var state = FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = [machine], ConfirmedDown = isConfirmed ? [machine.Node] : [] };
         return mapper.ToProto(new ResourceSnapshot(state, 1, 0)).Machines[machine.Node.Value - 1];
     }

@@ -55,7 +55,7 @@ public sealed class LongLockWaitDetectorTests
     private static bool Scan(LongLockWaitDetector detector, int second, params LockEntryState[] entries)
     {
         var now = new Instant(second * 1_000_000_000L);
-        detector.Observe(new LockState("order", [], false, entries), now);
+        detector.AddLockToScan(new LockState("order", [], false, entries), now);
         return detector.FinishScan(now);
     }
 

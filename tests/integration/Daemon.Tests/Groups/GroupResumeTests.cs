@@ -17,7 +17,7 @@ public sealed class GroupResumeTests
     private static readonly NodeId Self = new(1);
     private static readonly GroupMember Remote = new(new NodeId(2), 5, 6);
 
-    private readonly GroupLog _log = new(LogBytes);
+    private readonly GroupEventLog _log = new(LogBytes);
     private readonly GroupEventRouter _router;
     private RingId _ring = new(new NodeId(1), 4, 7);
     private ulong _counter;
@@ -71,8 +71,8 @@ public sealed class GroupResumeTests
         _router.OnBatchEnd();
         var last = _log.LastPosition;
         _router.Unwatch(first);
-        Assert.Null(_router.RecordedAfter("g"));
-        Assert.Null(_router.WatchAfter(NewReader(), "g", last));
+        Assert.Null(_router.GetRecordingStartPosition("g"));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "g", last));
         Deliver("g", "lost"u8);
         _router.OnBatchEnd();
 
@@ -80,8 +80,8 @@ public sealed class GroupResumeTests
         Deliver("g", "2"u8);
         _router.OnBatchEnd();
 
-        Assert.Null(_router.WatchAfter(NewReader(), "g", last));
-        Assert.Equal(last + 1, _router.RecordedAfter("g"));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "g", last));
+        Assert.Equal(last + 1, _router.GetRecordingStartPosition("g"));
         Assert.Equal([last + 2], Read(Resume("g", last + 1)));
     }
 
@@ -101,8 +101,8 @@ public sealed class GroupResumeTests
         Deliver("g", "4"u8);
         _router.OnBatchEnd();
 
-        for (var after = last; after < last + 3; after++) Assert.Null(_router.WatchAfter(NewReader(), "g", after));
-        Assert.Equal(last + 3, _router.RecordedAfter("g"));
+        for (var after = last; after < last + 3; after++) Assert.Null(_router.WatchAfterPosition(NewReader(), "g", after));
+        Assert.Equal(last + 3, _router.GetRecordingStartPosition("g"));
         Assert.Equal([last + 4], Read(Resume("g", last + 3)));
         Assert.Equal([last + 1, last + 2], Read(Resume("busy", last)));
     }
@@ -111,20 +111,20 @@ public sealed class GroupResumeTests
     public void Recording_ends_as_soon_as_the_last_local_member_leaves_not_at_the_end_of_the_batch()
     {
         _router.RegisterPendingJoin(LocalSession, NewReader(), "g", 1, excludeOwnMessages: false);
-        ChangeMembership("g", joined: [LocalMember(LocalSession)], left: [], GroupReason.Join);
+        ChangeMembership("g", joined: [LocalMember(LocalSession)], left: [], GroupChangeReason.Join);
         Deliver("g", "1"u8);
         _router.OnBatchEnd();
-        Assert.Equal(_log.LastPosition - 2, _router.RecordedAfter("g"));   // before its own join
+        Assert.Equal(_log.LastPosition - 2, _router.GetRecordingStartPosition("g"));   // before its own join
 
-        ChangeMembership("g", joined: [], left: [LocalMember(LocalSession)], GroupReason.Leave);
-        Assert.Null(_router.RecordedAfter("g"));   // from here on, the node delivers no message of this group
+        ChangeMembership("g", joined: [], left: [LocalMember(LocalSession)], GroupChangeReason.Leave);
+        Assert.Null(_router.GetRecordingStartPosition("g"));   // from here on, the node delivers no message of this group
         var left = _log.NextPosition - 1;
         _router.RegisterPendingJoin(LocalSession + 1, NewReader(), "g", 1, excludeOwnMessages: false);
-        ChangeMembership("g", joined: [LocalMember(LocalSession + 1)], left: [], GroupReason.Join);
+        ChangeMembership("g", joined: [LocalMember(LocalSession + 1)], left: [], GroupChangeReason.Join);
         _router.OnBatchEnd();
 
-        Assert.Null(_router.WatchAfter(NewReader(), "g", left));
-        Assert.Equal(left + 1, _router.RecordedAfter("g"));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "g", left));
+        Assert.Equal(left + 1, _router.GetRecordingStartPosition("g"));
         Assert.Equal([left + 2], Read(Resume("g", left + 1)));
     }
 
@@ -150,16 +150,16 @@ public sealed class GroupResumeTests
     {
         var first = _router.Watch(NewReader(), "g");
         Deliver("g", "1"u8);
-        Assert.True(_router.Retain("g"));
+        Assert.True(_router.TryRetainRecording("g"));
         _router.Unwatch(first);
         Deliver("g", "2"u8);
         _router.OnBatchEnd();
 
         Assert.Equal([3L], Read(Resume("g", 2)));
-        _router.Release("g");
-        Assert.Equal(1, _router.RecordedAfter("g"));   // still recorded, because the group has a reader again
-        Assert.False(_router.Retain("nobody reads this"));
-        Assert.Null(_router.RecordedAfter("nobody reads this"));
+        _router.ReleaseRecording("g");
+        Assert.Equal(1, _router.GetRecordingStartPosition("g"));   // still recorded, because the group has a reader again
+        Assert.False(_router.TryRetainRecording("nobody reads this"));
+        Assert.Null(_router.GetRecordingStartPosition("nobody reads this"));
     }
 
     [Fact]
@@ -167,14 +167,14 @@ public sealed class GroupResumeTests
     {
         _router.RegisterPendingJoin(LocalSession, NewReader(), "g", 1, excludeOwnMessages: false);
         _router.RegisterPendingJoin(LocalSession + 1, NewReader(), "g", 1, excludeOwnMessages: false);
-        ChangeMembership("g", joined: [LocalMember(LocalSession), LocalMember(LocalSession + 1)], left: [], GroupReason.NodeUp);
+        ChangeMembership("g", joined: [LocalMember(LocalSession), LocalMember(LocalSession + 1)], left: [], GroupChangeReason.NodeUp);
         Assert.Equal(["g"], _router.GetGroups(LocalSession));
 
         _router.EndSession(LocalSession);
-        Assert.Equal(1, _router.RecordedAfter("g"));
+        Assert.Equal(1, _router.GetRecordingStartPosition("g"));
         _router.EndSession(LocalSession + 1);
 
-        Assert.Null(_router.RecordedAfter("g"));
+        Assert.Null(_router.GetRecordingStartPosition("g"));
         Assert.Empty(_router.GetGroups(LocalSession));
     }
 
@@ -187,7 +187,7 @@ public sealed class GroupResumeTests
 
         var oldest = _log.GetOldestResumablePosition();
         Assert.InRange(oldest, 10_001 - LogBytes / 72, 10_000);
-        Assert.Null(_router.WatchAfter(NewReader(), "g", oldest - 1));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "g", oldest - 1));
         Assert.Equal(Enumerable.Range((int)oldest + 1, 10_001 - (int)oldest).Select(position => (long)position), Read(Resume("g", oldest)));
     }
 
@@ -206,7 +206,7 @@ public sealed class GroupResumeTests
         _router.OnBatchEnd();
 
         Assert.Equal([10_004L], Read(reader));
-        Assert.Null(_router.WatchAfter(NewReader(), "busy", 3));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "busy", 3));
     }
 
     [Fact]
@@ -219,13 +219,13 @@ public sealed class GroupResumeTests
 
         var resumed = Resume("g", 2);
         resumed.Refresh();
-        Assert.Equal(ReadResult.Event, resumed.ReadNext(out var record, out var offset, out _));
+        Assert.Equal(LogReadResult.Event, resumed.ReadNext(out var record, out var offset, out _));
         Assert.True(_log.TryGetPayload(offset, record.Prefix, out var payload));
         Assert.Equal((3L, Large), (record.Prefix.Position, payload.Length));
         for (var i = 0; i < 3; i++) Deliver("g", new byte[Large]);
         _router.OnBatchEnd();
 
-        Assert.Null(_router.WatchAfter(NewReader(), "g", 2));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "g", 2));
         resumed.MarkOverrun(offset);
         Assert.Equal((2L, true), (resumed.Position, resumed.IsOverrun));   // an event that could not be delivered does not advance the position
     }
@@ -234,7 +234,7 @@ public sealed class GroupResumeTests
     public void Watch_cannot_resume_across_events_whose_ring_context_was_evicted()
     {
         _router.Watch(NewReader(), "g");
-        for (var i = 1; i <= GroupLog.RingContextsMax + 100; i++)
+        for (var i = 1; i <= GroupEventLog.RingContextsMax + 100; i++)
         {
             _ring = _ring with { Sequence = 4 + (ulong)i };
             Deliver("g", "x"u8);
@@ -243,10 +243,10 @@ public sealed class GroupResumeTests
 
         var oldest = _log.GetOldestResumablePosition();
         Assert.Equal(101, oldest);   // the start of the recording takes one position
-        Assert.Null(_router.WatchAfter(NewReader(), "g", oldest - 1));
+        Assert.Null(_router.WatchAfterPosition(NewReader(), "g", oldest - 1));
         var reader = Resume("g", oldest);
         reader.Refresh();
-        Assert.Equal(ReadResult.Event, reader.ReadNext(out var record, out _, out _));
+        Assert.Equal(LogReadResult.Event, reader.ReadNext(out var record, out _, out _));
         Assert.NotNull(_log.FindRingContext(record.RingContextNumber));
     }
 
@@ -255,11 +255,11 @@ public sealed class GroupResumeTests
     {
         var quiet = NewReader();
         _router.Watch(quiet, "g");
-        _router.Retain("g");
+        _router.TryRetainRecording("g");
         for (var i = 0; i < 10_000; i++) Deliver("g", "0123456789"u8);
         _router.OnBatchEnd();
 
-        var allocated = Allocations.Measure(() =>
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
         {
             for (var i = 0; i < 10_000; i++)
             {
@@ -273,12 +273,12 @@ public sealed class GroupResumeTests
 
     private static GroupMember LocalMember(uint session) => new(Self, 1, session);
 
-    private GroupReader NewReader() => new(_log, new BatchSignal());
+    private GroupEventLogReader NewReader() => new(_log, new BatchSignal());
 
-    private GroupReader Resume(string group, long after)
+    private GroupEventLogReader Resume(string group, long after)
     {
         var reader = NewReader();
-        Assert.NotNull(_router.WatchAfter(reader, group, after));
+        Assert.NotNull(_router.WatchAfterPosition(reader, group, after));
         Assert.Equal(after, reader.Position);
         return reader;
     }
@@ -289,14 +289,14 @@ public sealed class GroupResumeTests
         _router.OnMessage(new GroupDelivery(group, Remote, 1, ViewId.Regular(_ring), order), payload, 1);
     }
 
-    private void ChangeMembership(string group, GroupMember[] joined, GroupMember[] left, GroupReason reason) =>
+    private void ChangeMembership(string group, GroupMember[] joined, GroupMember[] left, GroupChangeReason reason) =>
         _router.OnMembershipChanged(new GroupChange(group, ViewId.Regular(_ring), [], joined, left, reason, 1), 1);
 
-    private static List<long> Read(GroupReader reader)
+    private static List<long> Read(GroupEventLogReader reader)
     {
         List<long> positions = [];
         reader.Refresh();
-        while (reader.ReadNext(out var record, out _, out _) == ReadResult.Event) positions.Add(record.Prefix.Position);
+        while (reader.ReadNext(out var record, out _, out _) == LogReadResult.Event) positions.Add(record.Prefix.Position);
         Assert.False(reader.IsOverrun);
         return positions;
     }

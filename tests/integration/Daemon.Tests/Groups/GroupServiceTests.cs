@@ -15,7 +15,7 @@ public class GroupServiceTests
     [Fact]
     public async Task Client_that_joins_and_sends_gets_its_join_event_its_own_message_and_a_receipt()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
 
         await session.JoinAsync("chat", handle: 7);
@@ -39,9 +39,9 @@ public class GroupServiceTests
     public async Task Members_on_three_nodes_get_the_same_messages_in_the_same_order()
     {
         const int PerSession = 500;
-        await using var daemons = await TestDaemons.StartAsync(3);
-        var sessions = new List<TestSession>();
-        foreach (var daemon in daemons.All)
+        await using var daemons = await InProcessCluster.StartAsync(3);
+        var sessions = new List<TestGroupSession>();
+        foreach (var daemon in daemons.Nodes)
         {
             sessions.Add(await OpenAsync(daemon));
             await sessions[^1].JoinAsync("orders");
@@ -66,7 +66,7 @@ public class GroupServiceTests
     [Fact]
     public async Task Receipts_arrive_in_order_and_match_the_log_positions_that_other_members_see()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
+        await using var daemons = await InProcessCluster.StartAsync(2);
         await using var sender = await OpenAsync(daemons[0]);
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
@@ -89,7 +89,7 @@ public class GroupServiceTests
     [Fact]
     public async Task Session_that_ends_without_leaving_is_promptly_reported_to_others_as_process_down()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
+        await using var daemons = await InProcessCluster.StartAsync(2);
         await using var observer = await OpenAsync(daemons[1]);
         await observer.JoinAsync("g");
         await observer.WaitForMemberCountAsync(1);
@@ -107,7 +107,7 @@ public class GroupServiceTests
     [Fact]
     public async Task Leave_is_the_last_event_of_a_membership_and_frees_the_handle()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
 
         await session.JoinAsync("g");
@@ -118,7 +118,7 @@ public class GroupServiceTests
         Proto.GroupRefused? refused = null;
         while (refused is null || events.Count(e => e.EventCase == Proto.GroupEvent.EventOneofCase.Membership) < 2)
         {
-            var groupEvent = await session.NextAsync();
+            var groupEvent = await session.NextEventAsync();
             refused ??= groupEvent.Refused;
             if (groupEvent.Position > 0) events.Add(groupEvent);
         }
@@ -139,7 +139,7 @@ public class GroupServiceTests
     [InlineData("right\u202eleft")]
     public async Task Invalid_group_name_is_rejected_with_a_reason_and_the_session_stays_open(string name)
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
 
         await session.JoinAsync(name, handle: 3);
@@ -155,7 +155,7 @@ public class GroupServiceTests
     [Fact]
     public async Task Join_is_rejected_for_an_overlong_name_a_handle_in_use_or_a_group_already_joined()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
 
         await session.JoinAsync(new string('x', 4096), handle: 1);
@@ -173,7 +173,7 @@ public class GroupServiceTests
     public async Task Message_of_16_MiB_is_delivered_intact_and_one_byte_more_is_rejected()
     {
         const int Max = 16 * 1024 * 1024;
-        await using var daemons = await TestDaemons.StartAsync(2);
+        await using var daemons = await InProcessCluster.StartAsync(2);
         await using var sender = await OpenAsync(daemons[0]);
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
@@ -190,18 +190,18 @@ public class GroupServiceTests
         Assert.Contains("16777216 bytes", receipts[0].Failure, StringComparison.Ordinal);
         Assert.Equal("", receipts[1].Failure);
         Assert.True(message.Payload.Span.SequenceEqual(bytes), "the payload differs");
-        Assert.Equal((ulong)Max, sender.Opened.MessageBytesMax);
+        Assert.Equal((ulong)Max, sender.OpenedResponse.MessageBytesMax);
     }
 
     [Fact]
     public async Task Call_fails_if_its_first_request_does_not_open_the_session()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
-        using var call = daemons[0].Client(channel).Session();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
+        using var call = daemons[0].CreateGroupClient(channel).Session();
         await call.RequestStream.WriteAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = 1, Group = "g" } });
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
 
         Assert.Equal((StatusCode.InvalidArgument, "NOT_OPENED"), (refused.StatusCode, RichError.From(refused)?.Reason));
     }
@@ -209,7 +209,7 @@ public class GroupServiceTests
     [Fact]
     public async Task Node_at_its_membership_limit_rejects_a_join_and_accepts_it_after_a_leave()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, maxMemberships: 3);
+        await using var daemons = await InProcessCluster.StartAsync(1, maxMemberships: 3);
         await using var first = await OpenAsync(daemons[0]);
         await using var second = await OpenAsync(daemons[0]);
         for (uint handle = 1; handle <= 3; handle++) await first.JoinAsync($"g{handle}", handle);
@@ -230,10 +230,10 @@ public class GroupServiceTests
     [Fact]
     public async Task Daemon_rejects_joins_with_the_same_codes_and_messages_as_a_test_cluster()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
 
-        await SessionRefusals.AssertJoinRejectionsAsync(daemons[0].Client(channel));
+        await JoinRejectionAssertions.AssertJoinRejectionsAsync(daemons[0].CreateGroupClient(channel));
     }
 
     [Theory]
@@ -241,7 +241,7 @@ public class GroupServiceTests
     [InlineData(Proto.DeliveryLevel.Safe)]
     public async Task When_a_node_leaves_exactly_the_messages_with_a_successful_receipt_are_delivered(Proto.DeliveryLevel level)
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
+        await using var daemons = await InProcessCluster.StartAsync(2);
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
         await reader.WaitForMemberCountAsync(1);
@@ -253,12 +253,12 @@ public class GroupServiceTests
         var receipts = new List<Proto.Receipt>();
         var firstReceipt = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var end = ReadReceiptsUntilSessionEndsAsync(sender, receipts, firstReceipt);
-        await Task.WhenAny(end, firstReceipt.Task).WaitAsync(TestDaemons.Limit);
+        await Task.WhenAny(end, firstReceipt.Task).WaitAsync(InProcessCluster.WaitTimeout);
 
         await daemons[0].LeaveAsync();
-        var failure = await end.WaitAsync(TestDaemons.Limit);
-        var sent = await sending.WaitAsync(TestDaemons.Limit);
-        var delivered = await receiving.WaitAsync(TestDaemons.Limit);
+        var failure = await end.WaitAsync(InProcessCluster.WaitTimeout);
+        var sent = await sending.WaitAsync(InProcessCluster.WaitTimeout);
+        var delivered = await receiving.WaitAsync(InProcessCluster.WaitTimeout);
 
         Assert.Equal((StatusCode.Unavailable, "NODE_LEAVING"), (failure.StatusCode, RichError.From(failure)?.Reason));
         Assert.InRange(receipts.Count, 1, sent);
@@ -272,12 +272,12 @@ public class GroupServiceTests
     [Fact]
     public async Task Call_that_does_not_open_its_session_times_out_while_an_open_session_continues()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new FastTimerTimeProvider(50));
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1, new FastTimerTimeProvider(50));
+        using var channel = daemons[0].OpenChannel();
         await using var opened = await OpenAsync(daemons[0]);
-        using var silent = daemons[0].Client(channel).Session();
+        using var silent = daemons[0].CreateGroupClient(channel).Session();
 
-        var timedOut = await Assert.ThrowsAsync<RpcException>(() => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        var timedOut = await Assert.ThrowsAsync<RpcException>(() => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         await opened.JoinAsync("g");
         await opened.WaitForMemberCountAsync(1);
 
@@ -288,15 +288,15 @@ public class GroupServiceTests
     [Fact]
     public async Task ListGroups_paginates_and_GetGroup_returns_the_members_or_not_found()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
+        await using var daemons = await InProcessCluster.StartAsync(2);
         await using var session = await OpenAsync(daemons[0]);
         for (uint i = 0; i < 25; i++) await session.JoinAsync($"g{i:d2}", handle: i + 1);
         for (var i = 0; i < 25; i++) await session.NextMembershipAsync();
         await using var other = await OpenAsync(daemons[1]);
         await other.JoinAsync("g03");
         await other.WaitForMemberCountAsync(2);
-        using var channel = daemons[1].Connect();
-        var client = daemons[1].Client(channel);
+        using var channel = daemons[1].OpenChannel();
+        var client = daemons[1].CreateGroupClient(channel);
 
         var first = await client.ListGroupsAsync(new Proto.ListGroupsRequest { Limit = 10 });
         var last = await client.ListGroupsAsync(new Proto.ListGroupsRequest { After = "g19", WithMembers = true });
@@ -316,13 +316,13 @@ public class GroupServiceTests
     [InlineData(false)]
     public async Task Watch_on_a_node_without_members_gets_the_member_list_changes_and_messages(bool payloads)
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
+        await using var daemons = await InProcessCluster.StartAsync(2);
         await using var session = await OpenAsync(daemons[0]);
         await session.JoinAsync("g");
         await session.WaitForMemberCountAsync(1);
-        using var channel = daemons[1].Connect();
-        using var watch = daemons[1].Client(channel).WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = payloads });
-        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        using var channel = daemons[1].OpenChannel();
+        using var watch = daemons[1].CreateGroupClient(channel).WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = payloads });
+        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         var initialMembership = Assert.Single(watch.ResponseStream.Current.Events).Membership;
 
         await session.SendAsync("hello");
@@ -331,7 +331,7 @@ public class GroupServiceTests
         List<ByteString> hashes = [];
         while (events.Count < 2)
         {
-            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
             events.AddRange(watch.ResponseStream.Current.Events);
             hashes.AddRange(watch.ResponseStream.Current.Sha256);
         }
@@ -343,9 +343,9 @@ public class GroupServiceTests
         else Assert.Equal(System.Security.Cryptography.SHA256.HashData("hello"u8)[..8], Assert.Single(hashes));
     }
 
-    private Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true) => TestSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
+    private Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true) => TestGroupSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
 
-    private static async Task<int> SendUntilSessionEndsAsync(TestSession session, Proto.DeliveryLevel level)
+    private static async Task<int> SendUntilSessionEndsAsync(TestGroupSession session, Proto.DeliveryLevel level)
     {
         for (var sent = 0; ; sent += 20)
         {
@@ -360,13 +360,13 @@ public class GroupServiceTests
         }
     }
 
-    private static async Task<RpcException> ReadReceiptsUntilSessionEndsAsync(TestSession session, List<Proto.Receipt> receipts, TaskCompletionSource firstReceipt)
+    private static async Task<RpcException> ReadReceiptsUntilSessionEndsAsync(TestGroupSession session, List<Proto.Receipt> receipts, TaskCompletionSource firstReceipt)
     {
         try
         {
             while (true)
             {
-                receipts.AddRange((await session.NextAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
+                receipts.AddRange((await session.NextEventAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
                 firstReceipt.TrySetResult();   // messages are being delivered, and more are in flight
             }
         }
@@ -376,18 +376,18 @@ public class GroupServiceTests
         }
     }
 
-    private static async Task<List<Proto.GroupMessage>> ReadMessagesUntilMemberLeavesAsync(TestSession session, Proto.GroupMember leavingMember)
+    private static async Task<List<Proto.GroupMessage>> ReadMessagesUntilMemberLeavesAsync(TestGroupSession session, Proto.GroupMember leavingMember)
     {
         List<Proto.GroupMessage> messages = [];
         while (true)
         {
-            var groupEvent = await session.NextAsync();
+            var groupEvent = await session.NextEventAsync();
             if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Message) messages.Add(groupEvent.Message);
             else if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Membership && groupEvent.Membership.Left.Contains(leavingMember)) return messages;
         }
     }
 
-    private static async Task<List<(string Text, ulong Seq, uint Index)>> ReadMessagesAsync(TestSession session, int count)
+    private static async Task<List<(string Text, ulong Seq, uint Index)>> ReadMessagesAsync(TestGroupSession session, int count)
     {
         List<(string, ulong, uint)> messages = [];
         while (messages.Count < count)

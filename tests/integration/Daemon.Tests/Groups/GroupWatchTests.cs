@@ -16,15 +16,15 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Watch_resumed_after_any_position_returns_the_later_events_and_then_live_ones()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
-        await using var sender = await TestSession.OpenAsync(daemons[1]);
+        await using var daemons = await InProcessCluster.StartAsync(2);
+        await using var sender = await TestGroupSession.OpenAsync(daemons[1]);
         await sender.JoinAsync("g");
         await sender.JoinAsync("other", handle: 2);
         await sender.WaitForMemberCountAsync(1);
         await sender.WaitForMemberCountAsync(1);
-        using var channel = daemons[0].Connect();
-        await using var first = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true });
-        await using var otherGroupWatch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
+        using var channel = daemons[0].OpenChannel();
+        await using var first = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true });
+        await using var otherGroupWatch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
         for (var i = 0; i < 40; i++) await sender.SendAsync($"{i}", handle: i % 4 == 0 ? 2U : 1U);
         await sender.SendAsync([ByteString.CopyFrom(new byte[40_000])]);   // large enough to be stored outside the circular buffer
         await sender.LeaveAsync();
@@ -33,7 +33,7 @@ public sealed class GroupWatchTests
 
         for (var at = 0; at < all.Count; at++)
         {
-            await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = all[at].Position, Boot = first.Incarnation });
+            await using var again = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = all[at].Position, Boot = first.Incarnation });
             foreach (var expected in all.Skip(at + 1)) Assert.Equal(Summarize(expected), Summarize(await again.NextAsync()));
             if (at == all.Count - 1)
             {
@@ -49,16 +49,16 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Watch_starts_with_a_resumable_position_even_if_the_group_has_had_no_events()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
-        await using var first = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
+        await using var first = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var begin = await first.NextAsync();
         await first.DisposeAsync();
-        await using var session = await TestSession.OpenAsync(daemons[0]);
+        await using var session = await TestGroupSession.OpenAsync(daemons[0]);
         await session.JoinAsync("g");
         await session.WaitForMemberCountAsync(1);
 
-        await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin.Position, Boot = first.Incarnation });
+        await using var again = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin.Position, Boot = first.Incarnation });
 
         Assert.NotEqual(0UL, begin.Position);
         Assert.Equal(Proto.GroupReason.Join, (await again.NextAsync()).Membership.Reason);
@@ -67,13 +67,13 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Unresumable_positions_fail_with_the_error_codes_of_Subscribe_and_the_oldest_position()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
-        await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other" });
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
+        await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other" });
         var last = (await watch.NextAsync()).Position;
 
         var notRecorded = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last, Boot = watch.Incarnation });
-        await using var begun = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
+        await using var begun = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var since = (await begun.NextAsync()).Position;
         var before = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last });
         var ahead = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since + 1 });
@@ -92,7 +92,7 @@ public sealed class GroupWatchTests
         Assert.Contains(watch.Incarnation, otherIncarnation.Sentence, StringComparison.Ordinal);
         Assert.Equal("POSITION_GONE", overwritten.Reason);
         Assert.Contains("no longer available", overwritten.Sentence, StringComparison.Ordinal);
-        await using var resumed = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.Parse(overwritten.Oldest), Payloads = true });
+        await using var resumed = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.Parse(overwritten.Oldest), Payloads = true });
         Assert.Equal(ulong.Parse(overwritten.Oldest) + 1, (await resumed.NextAsync()).Position);
     }
 
@@ -100,33 +100,33 @@ public sealed class GroupWatchTests
     public async Task Stalled_watch_is_disconnected_and_can_resume_from_the_position_in_the_notice()
     {
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(1, time);
-        await using var sender = await TestSession.OpenAsync(daemons[0]);
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
+        await using var sender = await TestGroupSession.OpenAsync(daemons[0]);
         var writer = new BlockingWriter();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = true }, writer, new StubServerCallContext());
-        await writer.Blocked.WaitAsync(TestDaemons.Limit);
+        await writer.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
         await sender.JoinAsync("g");
         await sender.WaitForMemberCountAsync(1);
         await sender.SendAsync("1");
         await sender.NextMessageAsync();
 
         time.Advance(GroupSession.StallTimeout - OneTick);
-        Assert.Equal(0, daemons[0].Groups.Clients.DisconnectedAsSlow);
+        Assert.Equal(0, daemons[0].Groups.ClientStats.DisconnectedAsSlow);
         time.Advance(TimeSpan.FromSeconds(1));
         await WaitUntilAsync(() => daemons[0].Log.GetLines(6018).Count == 1);
         writer.Release();
-        await watching.WaitAsync(TestDaemons.Limit);
+        await watching.WaitAsync(InProcessCluster.WaitTimeout);
         await sender.LeaveAsync();
         Assert.Empty((await sender.NextMembershipAsync()).Members);
-        await using var other = await TestSession.OpenAsync(daemons[0]);
+        await using var other = await TestGroupSession.OpenAsync(daemons[0]);
         await other.JoinAsync("g");
         await other.WaitForMemberCountAsync(1);
-        using var channel = daemons[0].Connect();
+        using var channel = daemons[0].OpenChannel();
         var cut = writer.Events[^1].Cut;
-        await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = writer.Incarnation });
+        await using var again = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = writer.Incarnation });
         var missed = await again.ReadUntilAsync(groupEvent => groupEvent.Membership?.Joined.Contains(other.Self) == true);
 
-        Assert.Equal((1, "did not read"), (daemons[0].Groups.Clients.DisconnectedAsSlow, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
+        Assert.Equal((1, "did not read"), (daemons[0].Groups.ClientStats.DisconnectedAsSlow, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
         Assert.Contains($"Restart the watch with after_position {cut.Resume}.", cut.Reason, StringComparison.Ordinal);
         var all = writer.Events.Where(groupEvent => groupEvent.Cut is null).Concat(missed).Skip(1).ToList();   // the first event is the initial membership
         Assert.Equal(all.Select(groupEvent => groupEvent.Position).Distinct().Order(), all.Select(groupEvent => groupEvent.Position));
@@ -137,10 +137,10 @@ public sealed class GroupWatchTests
     public async Task Watch_that_does_not_read_its_disconnect_notice_fails_with_instructions_to_resume()
     {
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(1, time);
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
         var writer = new BlockingWriter();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, writer, new StubServerCallContext());
-        await writer.Blocked.WaitAsync(TestDaemons.Limit);
+        await writer.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
 
         while (!watching.IsCompleted)
         {
@@ -158,11 +158,11 @@ public sealed class GroupWatchTests
     public async Task Disconnected_session_can_read_the_events_it_missed_up_to_its_next_join()
     {
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(2, time);
-        await using var sender = await TestSession.OpenAsync(daemons[1], window: uint.MaxValue, givesCredit: false);
+        await using var daemons = await InProcessCluster.StartAsync(2, time);
+        await using var sender = await TestGroupSession.OpenAsync(daemons[1], window: uint.MaxValue, givesCredit: false);
         await sender.JoinAsync("g");
         await sender.WaitForMemberCountAsync(1);
-        await using var noCreditSession = await TestSession.OpenAsync(daemons[0], window: 8 * 1024, givesCredit: false);
+        await using var noCreditSession = await TestGroupSession.OpenAsync(daemons[0], window: 8 * 1024, givesCredit: false);
         await noCreditSession.JoinAsync("g");
         await sender.WaitForMemberCountAsync(2);
         await sender.SendAsync(Enumerable.Range(0, 50).Select(number => ByteString.CopyFromUtf8($"{number}".PadRight(1000))));
@@ -171,11 +171,11 @@ public sealed class GroupWatchTests
 
         await sender.SendAsync("while nobody here was in it");
         await sender.ReadReceiptsAsync(1);
-        await using var again = await TestSession.OpenAsync(daemons[0]);
+        await using var again = await TestGroupSession.OpenAsync(daemons[0]);
         await again.JoinAsync("g");
-        var join = await again.NextAsync(Proto.GroupEvent.EventOneofCase.Membership);
-        using var channel = daemons[0].Connect();
-        await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = again.Opened.Boot });
+        var join = await again.NextEventAsync(Proto.GroupEvent.EventOneofCase.Membership);
+        using var channel = daemons[0].OpenChannel();
+        await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = again.OpenedResponse.Boot });
         var missed = await watch.ReadUntilAsync(groupEvent => groupEvent.Position >= join.Position);
 
         Assert.Contains("Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position", cut.Reason, StringComparison.Ordinal);
@@ -192,19 +192,19 @@ public sealed class GroupWatchTests
     public async Task Group_is_retained_for_thirty_seconds_after_its_last_client_disconnects()
     {
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(1, time);
-        using var channel = daemons[0].Connect();
-        await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
+        using var channel = daemons[0].OpenChannel();
+        await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var begin = (await watch.NextAsync()).Position;
         await watch.DisposeAsync();
         await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         var request = new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin };
 
         time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
-        await using (var early = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, early.Incarnation);
+        await using (var early = await GroupWatchClient.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, early.Incarnation);
         await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // the retention period counts from the most recent watch
-        await using (var later = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, later.Incarnation);
+        await using (var later = await GroupWatchClient.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, later.Incarnation);
         await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         await WaitUntilAsync(() =>
         {
@@ -218,12 +218,12 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task At_the_retention_limit_the_daemon_keeps_the_most_recently_disconnected_groups()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new ManualTimeProvider());
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1, new ManualTimeProvider());
+        using var channel = daemons[0].OpenChannel();
         ulong first = 0;
-        for (var i = 0; i <= RetainedGroups.Max; i++)
+        for (var i = 0; i <= RetainedGroups.RetainedGroupsMax; i++)
         {
-            await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = $"g{i}" });
+            await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = $"g{i}" });
             var begin = (await watch.NextAsync()).Position;
             if (i == 0) first = begin;
             await watch.DisposeAsync();
@@ -231,21 +231,21 @@ public sealed class GroupWatchTests
         }
 
         Assert.Equal("0", (await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g0", AfterPosition = first })).Oldest);
-        await using var second = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g1", AfterPosition = first + 1 });
+        await using var second = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g1", AfterPosition = first + 1 });
     }
 
     private static async Task WaitUntilAsync(Func<bool> condition)
     {
-        using var timeout = new CancellationTokenSource(TestDaemons.Limit);
+        using var timeout = new CancellationTokenSource(InProcessCluster.WaitTimeout);
         while (!condition()) await Task.Delay(1, timeout.Token);
     }
 
-    private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> ReadUntilDisconnectedAsync(TestSession session, ManualTimeProvider time)
+    private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> ReadUntilDisconnectedAsync(TestGroupSession session, ManualTimeProvider time)
     {
         List<Proto.GroupEvent> events = [];
         while (true)
         {
-            var next = session.NextAsync();
+            var next = session.NextEventAsync();
             while (!next.IsCompleted)
             {
                 time.Advance(GroupSession.StallTimeout / 4);
@@ -257,18 +257,18 @@ public sealed class GroupWatchTests
         }
     }
 
-    private static async Task<(string? Reason, string Oldest, string Sentence)> ExpectOutOfRangeAsync(TestDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
+    private static async Task<(string? Reason, string Oldest, string Sentence)> ExpectOutOfRangeAsync(InProcessDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
     {
-        using var call = daemon.Client(channel).WatchGroup(request);
-        var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        using var call = daemon.CreateGroupClient(channel).WatchGroup(request);
+        var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         Assert.Equal(StatusCode.OutOfRange, refused.StatusCode);
         var error = RichError.From(refused);
         return (error?.Reason, error?.Metadata["oldest_position"] ?? "", refused.Status.Detail);
     }
 
-    private static async Task OverwriteLogAsync(TestDaemon daemon, string group)
+    private static async Task OverwriteLogAsync(InProcessDaemon daemon, string group)
     {
-        await using var sender = await TestSession.OpenAsync(daemon);
+        await using var sender = await TestGroupSession.OpenAsync(daemon);
         await sender.JoinAsync(group, withoutOwn: true);
         await sender.WaitForMemberCountAsync(1);
         var payload = ByteString.CopyFrom(new byte[16 * 1000]);
@@ -280,18 +280,18 @@ public sealed class GroupWatchTests
     }
 
     /// <summary>A WatchGroup client that has received its first response.</summary>
-    private sealed class Watch : IAsyncDisposable
+    private sealed class GroupWatchClient : IAsyncDisposable
     {
         private readonly AsyncServerStreamingCall<Proto.WatchGroupResponse> _call;
         private readonly Queue<Proto.GroupEvent> _events = new();
 
-        private Watch(AsyncServerStreamingCall<Proto.WatchGroupResponse> call) => _call = call;
+        private GroupWatchClient(AsyncServerStreamingCall<Proto.WatchGroupResponse> call) => _call = call;
 
         public string Incarnation { get; private set; } = "";
 
-        public static async Task<Watch> BeginAsync(TestDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
+        public static async Task<GroupWatchClient> BeginAsync(InProcessDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
         {
-            var watch = new Watch(daemon.Client(channel).WatchGroup(request));
+            var watch = new GroupWatchClient(daemon.CreateGroupClient(channel).WatchGroup(request));
             await watch.ReadResponseAsync();
             watch.Incarnation = watch._call.ResponseStream.Current.Boot;
             Assert.Equal(16, watch.Incarnation.Length);
@@ -321,7 +321,7 @@ public sealed class GroupWatchTests
 
         private async Task ReadResponseAsync()
         {
-            Assert.True(await _call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+            Assert.True(await _call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
             foreach (var groupEvent in _call.ResponseStream.Current.Events) _events.Enqueue(groupEvent);
         }
     }

@@ -15,15 +15,15 @@ public sealed class MessageRunTests
     [Fact]
     public void Expanded_runs_equal_the_single_events_for_random_frames()
     {
-        var log = new GroupLog();
+        var log = new GroupEventLog();
         var router = new GroupEventRouter(new NodeId(1), log);
-        GroupReader[] readers = [new(log, new BatchSignal()), new(log, new BatchSignal())];
+        GroupEventLogReader[] readers = [new(log, new BatchSignal()), new(log, new BatchSignal())];
         foreach (var reader in readers)
         {
             router.Watch(reader, "a");
             router.Watch(reader, "b");
         }
-        router.Watch(new GroupReader(log, new BatchSignal()), "of another reader");
+        router.Watch(new GroupEventLogReader(log, new BatchSignal()), "of another reader");
         DeliverFrames(router, new Random(1));
 
         var (single, runs) = (Read(log, readers[0], writesRuns: false), Read(log, readers[1], writesRuns: true));
@@ -38,15 +38,15 @@ public sealed class MessageRunTests
     public async Task Receipt_run_covers_consecutive_log_positions_and_clients_get_runs_only_on_request()
     {
         const int Messages = 300, TooLargeAt = 100;
-        await using var daemons = await TestDaemons.StartAsync(1);
-        await using var sender = await TestSession.OpenAsync(daemons[0], usesFastPath: true, readsRuns: true);
-        await using var withoutRuns = await TestSession.OpenAsync(daemons[0]);
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        await using var sender = await TestGroupSession.OpenAsync(daemons[0], usesFastPath: true, readsRuns: true);
+        await using var withoutRuns = await TestGroupSession.OpenAsync(daemons[0]);
         await withoutRuns.JoinAsync("g");
         await sender.JoinAsync("g", withoutOwn: true);
         await withoutRuns.WaitForMemberCountAsync(2);
         var payloads = Enumerable.Range(0, Messages).Select(static number => ByteString.CopyFromUtf8($"{number}")).ToList();
 
-        await sender.SendAsync(payloads[..TooLargeAt].Append(ByteString.CopyFrom(new byte[sender.Opened.MessageBytesMax + 1])).Concat(payloads[TooLargeAt..]));
+        await sender.SendAsync(payloads[..TooLargeAt].Append(ByteString.CopyFrom(new byte[sender.OpenedResponse.MessageBytesMax + 1])).Concat(payloads[TooLargeAt..]));
         List<Proto.GroupMessage> messages = [];
         while (messages.Count < Messages) messages.Add(await withoutRuns.NextMessageAsync());
         List<Proto.Receipt> runs = [];
@@ -79,7 +79,7 @@ public sealed class MessageRunTests
                     case 2: level = level == DeliveryLevel.Safe ? DeliveryLevel.Agreed : DeliveryLevel.Safe; break;
                     case 3:
                         counter++;
-                        if (random.Next(2) == 0) router.OnMembershipChanged(new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupReason.Join, 1), frame);
+                        if (random.Next(2) == 0) router.OnMembershipChanged(new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupChangeReason.Join, 1), frame);
                         continue;
                 }
                 var payload = new byte[random.Next(10) == 0 ? random.Next(1500) : random.Next(100)];
@@ -91,12 +91,12 @@ public sealed class MessageRunTests
         router.OnBatchEnd();
     }
 
-    private static List<Proto.GroupEvent> Read(GroupLog log, GroupReader reader, bool writesRuns)
+    private static List<Proto.GroupEvent> Read(GroupEventLog log, GroupEventLogReader reader, bool writesRuns)
     {
-        var encoder = new GroupEncoder(log, hashesOnly: false) { WritesRuns = writesRuns };
+        var encoder = new GroupResponseEncoder(log, hashesOnly: false) { WritesMessageRuns = writesRuns };
         List<Proto.GroupEvent> events = [];
         reader.Refresh();
-        while (reader.ReadNext(out var record, out var offset, out var subscription) == ReadResult.Event)
+        while (reader.ReadNext(out var record, out var offset, out var subscription) == LogReadResult.Event)
         {
             Assert.True(encoder.TryAdd(reader, record, offset, subscription));
             events.Add(Assert.Single(Proto.GroupResponse.Parser.ParseFrom(encoder.Response.Span).Events));

@@ -25,10 +25,10 @@ public sealed class SendBatchTests
             for (var count = random.Next(5); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(RandomBytes(random, random.Next(300))));
             var bytes = new Proto.GroupRequest { Send = send }.ToByteArray();
 
-            using var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes)).Send;
+            using var read = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(bytes)).SendBatch;
 
             Assert.NotNull(read);
-            Assert.Equal((send.Handle, send.WithoutReceipts), (read.Handle, read.WithoutReceipts));
+            Assert.Equal((send.Handle, send.WithoutReceipts), (read.GroupHandle, read.WithoutReceipts));
             Assert.Equal(send.Level == Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed, read.Level);
             Assert.Equal(send.Payloads.Select(payload => payload.ToByteArray()), ReadPayloads(read));
         }
@@ -102,14 +102,14 @@ public sealed class SendBatchTests
             }
             if (expected is null)
             {
-                var refusal = Record.Exception(() => SessionRequest.Parse(new ReadOnlySequence<byte>(bytes)));
+                var refusal = Record.Exception(() => GroupSessionRequest.Parse(new ReadOnlySequence<byte>(bytes)));
                 Assert.True(refusal is InvalidProtocolBufferException or InvalidDataException, $"{refusal}");
                 continue;
             }
-            var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
-            using var send = read.Send;
+            var read = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
+            using var send = read.SendBatch;
             if (send is null) Assert.Equal(expected, read.Message);
-            else Assert.Equal(expected.Send.Payloads.Select(payload => payload.ToByteArray()).Prepend(BitConverter.GetBytes(expected.Send.Handle)), ReadPayloads(send).Prepend(BitConverter.GetBytes(send.Handle)));
+            else Assert.Equal(expected.Send.Payloads.Select(payload => payload.ToByteArray()).Prepend(BitConverter.GetBytes(expected.Send.Handle)), ReadPayloads(send).Prepend(BitConverter.GetBytes(send.GroupHandle)));
         }
         Assert.InRange(refused, 1000, 19_000);
     }
@@ -121,7 +121,7 @@ public sealed class SendBatchTests
         var tag = await window.ReserveAsync(CancellationToken.None);   // the window is not full, so the test continues on this thread
         window.Reserve(1, bytes: 0, receiptOnFailureOnly: false);
         var request = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[3000]), ByteString.CopyFrom(new byte[3000]) } } };
-        var send = SessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).Send!;   // not null, because the request is a send
+        var send = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).SendBatch!;   // not null, because the request is a send
         Assert.True(send.TryReadNextPayload(out var first));
         var sink = send.AddSubmissionReference(window);
         Assert.True(send.TryReadNextPayload(out _));
@@ -131,9 +131,9 @@ public sealed class SendBatchTests
         Assert.True(MemoryMarshal.TryGetArray(first, out var block));
 
         Assert.DoesNotContain(block.Array, PeekPooledArrays(block.Array!.Length));
-        sink.OnSubmitResult(tag, new SendResult(GroupStatus.NotRunning, 0), isLast: false);
+        sink.OnSubmitResult(tag, new SendResult(GroupRequestStatus.NotRunning, 0), isLast: false);
         Assert.DoesNotContain(block.Array, PeekPooledArrays(block.Array.Length));
-        sink.OnSubmitResult(tag + 1, new SendResult(GroupStatus.NotRunning, 0), isLast: true);
+        sink.OnSubmitResult(tag + 1, new SendResult(GroupRequestStatus.NotRunning, 0), isLast: true);
 
         Assert.Contains(block.Array, PeekPooledArrays(block.Array.Length));
     }
@@ -144,7 +144,7 @@ public sealed class SendBatchTests
         var bytes = new ReadOnlySequence<byte>(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100) } } }.ToByteArray());
         Consume();
 
-        var allocated = Allocations.Measure(() =>
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
         {
             for (var run = 0; run < 100; run++) Consume();
         });
@@ -153,7 +153,7 @@ public sealed class SendBatchTests
 
         void Consume()
         {
-            using var send = SessionRequest.Parse(bytes).Send!;   // not null, because the request is a send
+            using var send = GroupSessionRequest.Parse(bytes).SendBatch!;   // not null, because the request is a send
             while (send.TryReadNextPayload(out _))
             {
             }
@@ -176,8 +176,8 @@ public sealed class SendBatchTests
 
     private static Proto.GroupRequest ParseAsObject(byte[] bytes)
     {
-        var read = SessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
-        Assert.Null(read.Send);
+        var read = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
+        Assert.Null(read.SendBatch);
         return read.Message!;   // either Send or Message is set
     }
 
@@ -189,7 +189,7 @@ public sealed class SendBatchTests
         return rented;
     }
 
-    private sealed class RecordingSink : ISubmitSink
+    private sealed class RecordingSink : ISubmitResultSink
     {
         public List<(ulong Tag, bool IsLast)> Results { get; } = [];
 

@@ -13,16 +13,16 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
     public async Task Hundred_clients_that_do_not_read_use_less_than_64_MiB()
     {
         const int StalledClients = 100, Messages = 30_000;
-        await using var daemons = await TestDaemons.StartAsync(1);
-        await using var readingSession = await TestSession.OpenAsync(daemons[0]);
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        await using var readingSession = await TestGroupSession.OpenAsync(daemons[0]);
         await readingSession.JoinAsync("g");
         await readingSession.WaitForMemberCountAsync(1);
         await SendAllAsync(readingSession, Messages);   // fill the log before taking the baseline
         var before = GC.GetTotalMemory(forceFullCollection: true);
-        var sessions = new List<TestSession>();
+        var sessions = new List<TestGroupSession>();
         for (var i = 0; i < StalledClients; i++)
         {
-            sessions.Add(await TestSession.OpenAsync(daemons[0], window: uint.MaxValue, channel: OpenSmallWindowChannel(daemons[0].Socket)));
+            sessions.Add(await TestGroupSession.OpenAsync(daemons[0], window: uint.MaxValue, channel: OpenSmallWindowChannel(daemons[0].Socket)));
             await sessions[^1].JoinAsync("g");
         }
         await readingSession.WaitForMemberCountAsync(StalledClients + 1);
@@ -51,7 +51,7 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
         },
     });
 
-    private static async Task SendAllAsync(TestSession session, int count)
+    private static async Task SendAllAsync(TestGroupSession session, int count)
     {
         for (var sent = 0; sent < count; sent += 500)
         {

@@ -18,7 +18,7 @@ public class SlowClientTests
     {
         const int Messages = 400;
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(1, time);
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var readingSession = await OpenAsync(daemons[0]);
         await readingSession.JoinAsync("g");
         await readingSession.WaitForMemberCountAsync(1);
@@ -32,7 +32,7 @@ public class SlowClientTests
         time.Advance(GroupSession.StallTimeout - OneTick);
         var early = await ReadUntilRejectionAsync(noCreditSession);
         time.Advance(DisconnectDeadline - GroupSession.StallTimeout + OneTick);
-        var end = await noCreditSession.NextAsync();
+        var end = await noCreditSession.NextEventAsync();
         var leaveEvent = await readingSession.NextMembershipAsync();
 
         Assert.InRange(messages.Count, 50, 70);
@@ -40,7 +40,7 @@ public class SlowClientTests
         Assert.Equal(messages[^1].Position, end.Cut?.Resume);
         Assert.Contains("credit", end.Cut?.Reason, StringComparison.Ordinal);
         Assert.Equal((Proto.GroupReason.ProcessDown, 1), (leaveEvent.Reason, leaveEvent.Members.Count));
-        Assert.Null(await noCreditSession.NextOrEndAsync());
+        Assert.Null(await noCreditSession.NextEventOrNullAsync());
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public class SlowClientTests
     {
         const int Messages = 4096;
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(1, time);
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var readingSession = await OpenAsync(daemons[0], window: uint.MaxValue, givesCredit: false);
         await readingSession.JoinAsync("g");
         await readingSession.WaitForMemberCountAsync(1);
@@ -69,7 +69,7 @@ public class SlowClientTests
         Assert.DoesNotContain(Proto.GroupEvent.EventOneofCase.Membership, early);
         Assert.Equal((Proto.GroupReason.ProcessDown, stalledSession.Self), (change.Reason, Assert.Single(change.Left)));
         Proto.GroupEvent? last = null;
-        while (await stalledSession.NextOrEndAsync() is { } groupEvent) last = groupEvent;
+        while (await stalledSession.NextEventOrNullAsync() is { } groupEvent) last = groupEvent;
         Assert.Contains("did not read from its stream", last?.Cut?.Reason, StringComparison.Ordinal);
         Assert.Equal(1, daemons[0].Groups.SessionCount);
     }
@@ -77,7 +77,7 @@ public class SlowClientTests
     [Fact]
     public async Task Credit_granted_by_protobuf_event_sizes_never_exhausts_the_window()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1);
         await using var session = await OpenAsync(daemons[0], window: 200);
         await session.JoinAsync("g");
         await session.WaitForMemberCountAsync(1);
@@ -92,7 +92,7 @@ public class SlowClientTests
     [Fact]
     public async Task Excess_credit_is_ignored_and_flow_control_continues_with_valid_credit()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1);
         await using var session = await OpenAsync(daemons[0], window: 16 * 1024);
         await session.WriteRequestAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = ulong.MaxValue } });
         await session.JoinAsync("g");
@@ -103,33 +103,33 @@ public class SlowClientTests
         for (var received = 0; received < 500; received++) Assert.Equal(1024, (await session.NextMessageAsync()).Payload.Length);
     }
 
-    private Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true) => TestSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
+    private Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true) => TestGroupSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
 
-    private static async Task SendAsync(TestSession session, int messages)
+    private static async Task SendAsync(TestGroupSession session, int messages)
     {
         const int BatchSize = 256;
         for (var sent = 0; sent < messages; sent += BatchSize) await session.SendAsync(Enumerable.Range(0, Math.Min(BatchSize, messages - sent)).Select(_ => ByteString.CopyFrom(new byte[1024])));
     }
 
-    private static async Task ReadMessagesAsync(TestSession session, int count)
+    private static async Task ReadMessagesAsync(TestGroupSession session, int count)
     {
         for (var received = 0; received < count; received++) await session.NextMessageAsync();
     }
 
     // Reads up to the next message and returns the kinds of the events that came before it.
-    private static async Task<List<Proto.GroupEvent.EventOneofCase>> ReadUntilMessageAsync(TestSession session)
+    private static async Task<List<Proto.GroupEvent.EventOneofCase>> ReadUntilMessageAsync(TestGroupSession session)
     {
         List<Proto.GroupEvent.EventOneofCase> before = [];
         while (true)
         {
-            var groupEvent = await session.NextAsync();
+            var groupEvent = await session.NextEventAsync();
             if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Message) return before;
             before.Add(groupEvent.EventCase);
         }
     }
 
     // Reads the messages that fit into the flow-control window. The same loop writes rejections and events, so a rejection with no event before it shows that the session is waiting for credit.
-    private static async Task<List<Proto.GroupEvent>> ReadFullWindowAsync(TestSession session)
+    private static async Task<List<Proto.GroupEvent>> ReadFullWindowAsync(TestGroupSession session)
     {
         List<Proto.GroupEvent> window = [];
         for (var isFull = false; !isFull;)
@@ -142,27 +142,27 @@ public class SlowClientTests
     }
 
     // Sends a join that is always rejected, and returns the events that arrive before the rejection.
-    private static async Task<List<Proto.GroupEvent>> ReadUntilRejectionAsync(TestSession session)
+    private static async Task<List<Proto.GroupEvent>> ReadUntilRejectionAsync(TestGroupSession session)
     {
         List<Proto.GroupEvent> before = [];
         await session.JoinAsync("", handle: 99);
         while (true)
         {
-            var groupEvent = await session.NextAsync();
+            var groupEvent = await session.NextEventAsync();
             if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Refused) return before;
             before.Add(groupEvent);
         }
     }
 
     // Sends messages until one of them increases the unread backlog, which shows that the stalled client's transport buffers are full.
-    private static async Task SendUntilBacklogGrowsAsync(GroupApi groups, TestSession sender)
+    private static async Task SendUntilBacklogGrowsAsync(GroupApi groups, TestGroupSession sender)
     {
         while (true)
         {
-            var before = groups.Clients.QueuedBytes;
+            var before = groups.ClientStats.QueuedBytes;
             await SendAsync(sender, 1);
             await sender.NextMessageAsync();
-            if (before > 0 && groups.Clients.QueuedBytes >= before + 1024) return;
+            if (before > 0 && groups.ClientStats.QueuedBytes >= before + 1024) return;
         }
     }
 }

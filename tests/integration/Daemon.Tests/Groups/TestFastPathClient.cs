@@ -14,10 +14,10 @@ internal sealed class TestFastPathClient : IAsyncDisposable
     private TestFastPathClient(NetworkStream stream) => _stream = stream;
 
     /// <summary>Connects and presents a ticket. Returns null if the daemon rejects the ticket.</summary>
-    public static async Task<TestFastPathClient?> ConnectAsync(TestDaemon daemon, ByteString ticket)
+    public static async Task<TestFastPathClient?> ConnectAsync(InProcessDaemon daemon, ByteString ticket)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(daemon.Socket + FastPathListener.Suffix));
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(daemon.Socket + FastPathListener.SocketPathSuffix));
         var client = new TestFastPathClient(new NetworkStream(socket, ownsSocket: true));
         await client._stream.WriteAsync(ticket.Memory);
         if (await client.ReadAsync(1) is [1]) return client;
@@ -38,10 +38,10 @@ internal sealed class TestFastPathClient : IAsyncDisposable
     public ValueTask WriteAsync(byte[] bytes) => _stream.WriteAsync(bytes);
 
     /// <summary>Reads the next group response, or returns null if the connection is closed.</summary>
-    public Task<Proto.GroupResponse?> NextAsync() => NextAsync(Proto.GroupResponse.Parser);
+    public Task<Proto.GroupResponse?> NextResponseAsync() => NextResponseAsync(Proto.GroupResponse.Parser);
 
     /// <summary>Reads the next response of any type, such as that of a lock session, or returns null if the connection is closed.</summary>
-    public async Task<T?> NextAsync<T>(MessageParser<T> parser) where T : class, IMessage<T> =>
+    public async Task<T?> NextResponseAsync<T>(MessageParser<T> parser) where T : class, IMessage<T> =>
         await ReadAsync(4) is { } length && await ReadAsync(BinaryPrimitives.ReadInt32LittleEndian(length)) is { } response ? parser.ParseFrom(response) : null;
 
     public ValueTask DisposeAsync() => _stream.DisposeAsync();
@@ -51,7 +51,7 @@ internal sealed class TestFastPathClient : IAsyncDisposable
         var bytes = new byte[count];
         try
         {
-            await _stream.ReadExactlyAsync(bytes).AsTask().WaitAsync(TestDaemons.Limit);
+            await _stream.ReadExactlyAsync(bytes).AsTask().WaitAsync(InProcessCluster.WaitTimeout);
             return bytes;
         }
         catch (IOException)

@@ -44,7 +44,7 @@ public class CommandTextTests
     public void Every_state_changing_method_of_a_node_has_a_case()
     {
         var requests =
-            from service in MethodTable.Services()
+            from service in MethodAccessTable.GetDeclaredServices()
             where service != WitnessService.Descriptor
             from method in service.Methods
             where method.GetOptions().GetExtension(AccessExtensions.Mutates)
@@ -65,5 +65,5 @@ public class CommandTextTests
         Assert.DoesNotContain(Describe(new ActOnResourceRequest { Name = "a\n\u001b[2J", Action = ResourceAction.Stop }), char.IsControl);
 
     private static string Describe(IMessage? request) =>
-        CommandText.Describe(new CompletedCall("root", "uid:0", "Service/Method", request, null), "n1", static id => $"n{id}");
+        MbrCommandFormatter.Describe(new AuditedCall("root", "uid:0", "Service/Method", request, null), "n1", static id => $"n{id}");
 }

@@ -34,16 +34,16 @@ public sealed class DecisionFileTests : IDisposable
     public void Replay_rejects_an_invalid_decision_file(string text)
     {
         File.WriteAllText(_file, text);
-        Assert.Equal(65, Assert.Throws<StartException>(() => ReplayProgram.Run(_file, TextWriter.Null)).ExitCode);
+        Assert.Equal(65, Assert.Throws<DaemonStartException>(() => DecisionReplayProgram.Run(_file, TextWriter.Null)).ExitCode);
     }
 
     public void Dispose() => File.Delete(_file);
 
-    private void Write(DecisionLog log) => File.WriteAllBytes(_file, DecisionFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
+    private void Write(DecisionLog log) => File.WriteAllBytes(_file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
 
     private (int Code, string Output) Replay(int prefixLength)
     {
         using var output = new StringWriter();
-        return (ReplayProgram.Run(_file, output), output.ToString()[..prefixLength]);
+        return (DecisionReplayProgram.Run(_file, output), output.ToString()[..prefixLength]);
     }
 }

@@ -44,7 +44,7 @@ public sealed class HistoryEntryBuilderTests
     public void Node_that_left_gracefully_is_recorded_as_left()
     {
         InstallView(0, 1, 2, 3);
-        HandleEvent(5, new RingEvent.FromNode(new NodeLogEvent.Peer(new NodeId(3), default, PeerState.Dead, PeerReason.Left), default));
+        HandleEvent(5, new RingEvent.FromNode(new NodeLogEvent.Peer(new NodeId(3), default, PeerState.Dead, PeerChangeReason.Left), default));
         InstallView(5, 1, 2);
 
         Assert.Equal("n3 left the cluster", _lines[^1]);
@@ -104,7 +104,7 @@ public sealed class HistoryEntryBuilderTests
     public void Released_locks_of_a_lost_node_are_recorded_by_name()
     {
         InstallView(0, 1, 2, 3);
-        HandleEvent(1, new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(1), 12, ["invoices", "mail", "orders"]), new LogPosition(3, 4)), default));
+        HandleEvent(1, new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new LocksFreedByDaemonFailure(new NodeId(1), 12, ["invoices", "mail", "orders"]), new LogPosition(3, 4)), default));
         Assert.Equal("locks held by clients on n1 were released: invoices, mail, orders and 9 more", _lines[^1]);
     }
 

@@ -8,7 +8,7 @@ public sealed class HistoryFileTests : IDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
     private int _failures;
 
-    private string CurrentFile => Path.Combine(_directory.FullName, HistoryFile.Name);
+    private string CurrentFile => Path.Combine(_directory.FullName, HistoryFile.FileName);
 
     public void Dispose() => _directory.Delete(recursive: true);
 

@@ -22,8 +22,8 @@ public sealed class HistoryRecorderTests : IDisposable
         await RunAsync(module, () =>
         {
             module.BeginShutdown();
-            module.Add(new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(2), 1, ["disk"]), default), default));
-            module.RecordCommand(new CompletedCall("root", "uid:0 pid:7", "membership.v1.AdminService/Leave", new V1.LeaveRequest(), null));
+            module.RecordRingEvent(new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new LocksFreedByDaemonFailure(new NodeId(2), 1, ["disk"]), default), default));
+            module.RecordCommand(new AuditedCall("root", "uid:0 pid:7", "membership.v1.AdminService/Leave", new V1.LeaveRequest(), null));
         });
 
         var history = Read();

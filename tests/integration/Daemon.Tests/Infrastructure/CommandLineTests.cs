@@ -14,7 +14,7 @@ public sealed class CommandLineTests
     {
         var line = CommandLine.Parse(["--config", "/a", "--node=n1", "--log-level", "debug", "--log-format=json", "--allow-fault-injection"]);
 
-        Assert.Equal(("/a", "n1", LogLevel.Debug, LogFormat.Json, true), (line.ConfigFile, line.Node, line.LogLevel, line.LogFormat, line.AllowFaultInjection));
+        Assert.Equal(("/a", "n1", LogLevel.Debug, LogFormat.Json, true), (line.ConfigFile, line.NodeName, line.LogLevel, line.LogFormat, line.AllowFaultInjection));
         Assert.Equal(CommandLine.DefaultStateDirectory, line.StateDirectory);
     }
 
@@ -44,7 +44,7 @@ public sealed class CommandLineTests
     [InlineData("stray", "unknown option stray")]
     public void Invalid_command_line_fails_with_exit_code_64_and_an_explanation(string arguments, string expected)
     {
-        var refused = Assert.Throws<StartException>(() => CommandLine.Parse(arguments.Split(' ')));
+        var refused = Assert.Throws<DaemonStartException>(() => CommandLine.Parse(arguments.Split(' ')));
 
         Assert.Equal(ExitCode.Usage, refused.ExitCode);
         Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
@@ -59,7 +59,7 @@ public sealed class CommandLineTests
         using var listener = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(isAbstract ? "\0" + name : name));
         listener.ReceiveTimeout = 10_000;
-        var manager = new ServiceManager(isAbstract ? "@" + name : name, "10000000", null, (state, why) => Assert.Fail($"{state}: {why}"));
+        var manager = new SystemdNotifier(isAbstract ? "@" + name : name, "10000000", null, (state, why) => Assert.Fail($"{state}: {why}"));
 
         manager.NotifyReady("good");
         manager.NotifyStopping();
@@ -67,7 +67,7 @@ public sealed class CommandLineTests
         var buffer = new byte[200];
         Assert.Equal("READY=1\nSTATUS=good", Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer)));
         Assert.StartsWith("STOPPING=1", Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer)), StringComparison.Ordinal);
-        Assert.Equal(TimeSpan.FromSeconds(5), manager.WatchdogInterval);
+        Assert.Equal(TimeSpan.FromSeconds(5), manager.WatchdogFeedInterval);
         File.Delete(name);
     }
 
@@ -94,7 +94,7 @@ public sealed class CommandLineTests
         using var listener = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 10_000 };
         listener.Bind(new UnixDomainSocketEndPoint(name));
         List<string> unsent = [];
-        var manager = new ServiceManager("@" + name[1..], "10000000", null, (state, _) => unsent.Add(state));
+        var manager = new SystemdNotifier("@" + name[1..], "10000000", null, (state, _) => unsent.Add(state));
         while (unsent.Count == 0) manager.NotifyAlive();
 
         manager.NotifyReady("good");
@@ -112,8 +112,8 @@ public sealed class CommandLineTests
 
     [Fact]
     public void Systemd_watchdog_for_another_process_is_ignored() =>
-        Assert.Null(new ServiceManager("@nobody", "10000000", "1", (_, _) => Assert.Fail("sent")).WatchdogInterval);
+        Assert.Null(new SystemdNotifier("@nobody", "10000000", "1", (_, _) => Assert.Fail("sent")).WatchdogFeedInterval);
 
     [Fact]
-    public void No_notification_is_sent_without_a_systemd_socket() => new ServiceManager(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
+    public void No_notification_is_sent_without_a_systemd_socket() => new SystemdNotifier(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
 }

@@ -14,8 +14,8 @@ public sealed class LockFastPathTests
     [InlineData(false)]
     public async Task Client_that_disconnects_without_closing_keeps_its_locks_until_its_lease_expires(bool closesCleanly)
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
         var service = new LockService.LockServiceClient(channel);
         using var call = service.Hold();
         await using var fastPath = await ConnectFastPathAsync(daemons[0], call);
@@ -37,8 +37,8 @@ public sealed class LockFastPathTests
     [InlineData(true, StatusCode.InvalidArgument)]
     public async Task Client_is_notified_immediately_when_the_daemon_ends_its_session(bool resumesUnknownSession, StatusCode code)
     {
-        await using var daemons = await TestDaemons.StartAsync(1, time: new ManualTimeProvider());
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1, time: new ManualTimeProvider());
+        using var channel = daemons[0].OpenChannel();
         using var call = new LockService.LockServiceClient(channel).Hold();
         await using var fastPath = await ConnectFastPathAsync(daemons[0], call);
 
@@ -47,9 +47,9 @@ public sealed class LockFastPathTests
         Assert.Equal(code, (await Assert.ThrowsAsync<RpcException>(() => WaitForStatusAsync(call))).StatusCode);
     }
 
-    private static async Task<TestFastPathClient> ConnectFastPathAsync(TestDaemon daemon, AsyncDuplexStreamingCall<HoldRequest, HoldResponse> call)
+    private static async Task<TestFastPathClient> ConnectFastPathAsync(InProcessDaemon daemon, AsyncDuplexStreamingCall<HoldRequest, HoldResponse> call)
     {
-        Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         var fastPath = await TestFastPathClient.ConnectAsync(daemon, call.ResponseStream.Current.Opened.Lane);
         Assert.NotNull(fastPath);
         return fastPath;
@@ -63,8 +63,8 @@ public sealed class LockFastPathTests
         {
             var requestedAt = Stopwatch.GetTimestamp();
             await fastPath.WriteAsync(new HoldRequest { Ask = new LockAsk { Sent = 1 } });
-            var response = await fastPath.NextAsync(HoldResponse.Parser);
-            if (response?.Granted is not null) (isGranted, response) = (true, await fastPath.NextAsync(HoldResponse.Parser));
+            var response = await fastPath.NextResponseAsync(HoldResponse.Parser);
+            if (response?.Granted is not null) (isGranted, response) = (true, await fastPath.NextResponseAsync(HoldResponse.Parser));
             Assert.NotNull(response?.Time);
             if (!isGranted) continue;
             Assert.True(response.Time.RunMs > 0, "a client that is granted a lock must have lease time to use it, even in a ring that has just formed");
@@ -74,7 +74,7 @@ public sealed class LockFastPathTests
 
     private static async Task<StatusCode> WaitForStatusAsync(AsyncDuplexStreamingCall<HoldRequest, HoldResponse> call)
     {
-        while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit))
+        while (await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout))
         {
             // Just wait for the end of the call: all responses were sent over the fast-path socket.
         }

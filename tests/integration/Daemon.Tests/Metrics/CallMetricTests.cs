@@ -25,7 +25,7 @@ public sealed class CallMetricTests
     {
         await using var node = await TelemetryTestNode.StartAsync();
         await using var server = await ServeAsync(node);
-        using var channel = UnixChannel.Open(node.Path("api.sock"));
+        using var channel = UnixChannel.Open(node.GetFilePath("api.sock"));
         var client = new MembershipService.MembershipServiceClient(channel);
 
         await client.GetStatusAsync(new GetStatusRequest());
@@ -49,7 +49,7 @@ public sealed class CallMetricTests
     {
         await using var node = await TelemetryTestNode.StartAsync();
         await using var server = await ServeAsync(node);
-        using var channel = UnixChannel.Open(node.Path("api.sock"));
+        using var channel = UnixChannel.Open(node.GetFilePath("api.sock"));
         var client = new MembershipService.MembershipServiceClient(channel);
         var caller = new ActivityContext(ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom(), ActivityTraceFlags.Recorded);
         var spans = new BlockingCollection<Activity>();
@@ -94,7 +94,7 @@ public sealed class CallMetricTests
                 ended.TrySetResult();
             },
         };
-        await using (var server = await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = socket, Options = options }, map => map.MapGrpcService(new TestServices()), CancellationToken.None))
+        await using (var server = await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = socket, Options = options }, map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None))
         {
             using var channel = UnixChannel.Open(socket);
             using var watch = new MembershipService.MembershipServiceClient(channel).WatchViews(new WatchViewsRequest());
@@ -104,17 +104,17 @@ public sealed class CallMetricTests
         }
         directory.Delete(true);
 
-        Assert.Equal("CANCELLED", Assert.Single(calls.Read().Completed).Status);
-        Assert.Equal(0, Assert.Single(calls.Read().Active).Count);
+        Assert.Equal("CANCELLED", Assert.Single(calls.TakeSnapshot().Completed).Status);
+        Assert.Equal(0, Assert.Single(calls.TakeSnapshot().Active).Count);
     }
 
     [Fact]
     public async Task A_failed_write_to_the_state_directory_is_counted_and_the_disk_is_unhealthy()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false, onWriteFailed: node.Counters.RecordDiskError);   // a separate directory, so that the node's own stays intact
+        using var state = StateDirectory.Open(node.GetFilePath("disk"), acceptNewIdentity: false, onWriteFailed: node.Counters.RecordDiskError);   // a separate directory, so that the node's own stays intact
         var sink = new RecordingReservationSink();
-        Directory.Delete(node.Path("disk"), recursive: true);
+        Directory.Delete(node.GetFilePath("disk"), recursive: true);
 
         state.Request(1_000_000, sink);
         await sink.Failed.WaitAsync(WaitTimeout);
@@ -134,7 +134,7 @@ public sealed class CallMetricTests
         node.CertificateTimeToExpiry = () => days is { } left ? TimeSpan.FromDays(left) + TimeSpan.FromSeconds(0.5) : null;
 
         var (_, page) = await node.GetAsync("metrics");
-        var check = HealthChecks.Evaluate(node.Source.Last, "keys_expiring");
+        var check = HealthChecks.Evaluate(node.Source.LastSnapshot, "keys_expiring");
 
         Assert.Equal(days is null, !page.Contains("\nmembership_certificate_left_seconds ", StringComparison.Ordinal));
         if (days is { } whole) Assert.Contains(FormattableString.Invariant($"\nmembership_certificate_left_seconds {(whole * 86400) + 0.5}\n"), page, StringComparison.Ordinal);
@@ -148,7 +148,7 @@ public sealed class CallMetricTests
         await using var node = await TelemetryTestNode.StartAsync();
         Assert.Contains("\nmembership_quorum_malformed_total 0\n", (await node.GetAsync("metrics")).Text, StringComparison.Ordinal);
 
-        var snapshot = node.Source.Last!;   // the metrics request above took a snapshot
+        var snapshot = node.Source.LastSnapshot!;   // the metrics request above took a snapshot
         var metric = MetricTable.All.Single(metric => metric.Name == "membership.quorum.malformed");
         Assert.Equal(7, Assert.Single(metric.Read(snapshot with { Ring = snapshot.Ring with { QuorumMalformed = 7 } })).Value);
     }
@@ -158,6 +158,6 @@ public sealed class CallMetricTests
     {
         var options = new GrpcServerOptions { Authorize = context => context.Method.EndsWith("/Multicast", StringComparison.Ordinal) ? new Status(StatusCode.PermissionDenied, "no") : null };
         return GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Instrument(options) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
+            new GrpcServerSettings { SocketPath = node.GetFilePath("api.sock"), Options = node.Counters.Calls.Instrument(options) }, map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None);
     }
 }

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Tests.Problems;
 /// <summary>Tests what a running daemon observes about its fence devices: agent metadata and actual power-off times.</summary>
 public sealed class FenceObservationTests
 {
-    private static readonly ProblemFacts HealthyFacts = new ProblemScenario(3).Facts;
+    private static readonly ProblemFacts HealthyFacts = new ProblemFactsBuilder(3).Facts;
 
     private readonly ManualTimeProvider _time = new();
 
@@ -46,23 +46,23 @@ public sealed class FenceObservationTests
     [Fact]
     public void Metadata_is_read_in_the_background_once_an_hour_and_survives_a_failed_query()
     {
-        List<TaskCompletionSource<AgentQueryResult>> queries = [];
-        var catalog = new AgentCatalog(_ => StartQuery(), _time);
-        var (configuration, result) = (ConfigurationWithDevice(10), new AgentQueryResult(true, new AgentMetadata([], []), ""));
+        List<TaskCompletionSource<FenceAgentQueryResult>> queries = [];
+        var catalog = new FenceAgentMetadataCache(_ => StartQuery(), _time);
+        var (configuration, result) = (ConfigurationWithDevice(10), new FenceAgentQueryResult(true, new FenceAgentMetadata([], []), ""));
 
         Assert.Empty(catalog.GetResults(configuration));
         queries[0].SetResult(result);
-        Assert.Equal((1, result, 1), (catalog.CompletedCount, catalog.GetResults(configuration)["fence_apc"], queries.Count));
-        _time.Advance(AgentCatalog.RefreshAfter);
+        Assert.Equal((1, result, 1), (catalog.CompletedQueryCount, catalog.GetResults(configuration)["fence_apc"], queries.Count));
+        _time.Advance(FenceAgentMetadataCache.RefreshAfter);
         _ = catalog.GetResults(configuration);
-        queries[1].SetResult(new AgentQueryResult(true, null, "does not answer"));
-        _time.Advance(AgentCatalog.RetryAfter);
+        queries[1].SetResult(new FenceAgentQueryResult(true, null, "does not answer"));
+        _time.Advance(FenceAgentMetadataCache.RetryAfter);
 
         Assert.Equal((result, 3), (catalog.GetResults(configuration)["fence_apc"], queries.Count));
 
-        Task<AgentQueryResult> StartQuery()
+        Task<FenceAgentQueryResult> StartQuery()
         {
-            queries.Add(new TaskCompletionSource<AgentQueryResult>());
+            queries.Add(new TaskCompletionSource<FenceAgentQueryResult>());
             return queries[^1].Task;
         }
     }
@@ -70,12 +70,12 @@ public sealed class FenceObservationTests
     private static ClusterConfiguration ConfigurationWithDevice(int offWithin)
     {
         var device = new FenceDevice("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(offWithin), false);
-        var nodes = HealthyFacts.Configuration.Nodes.Select(node => node.Name == "n2" ? node with { Fence = [[device]] } : node);
+        var nodes = HealthyFacts.Configuration.Nodes.Select(node => node.Name == "n2" ? node with { FencingLevels = [[device]] } : node);
         return HealthyFacts.Configuration with { Nodes = [.. nodes] };
     }
 
     private static IEnumerable<Problem> DetectTimeoutProblems(KeeperFencingClient client, int offWithin) =>
-        ProblemDetectors.DetectAll(HealthyFacts with { Configuration = ConfigurationWithDevice(offWithin), LatePowerOffs = client.LateOffs.All })
+        ProblemDetectors.DetectAll(HealthyFacts with { Configuration = ConfigurationWithDevice(offWithin), LatePowerOffs = client.LatePowerOffs.DelaysByNode })
             .Where(static problem => problem.Id == "fence-timeout:n2");
 
     /// <summary>Executes a fence command for n2 against a fake keeper that responds after the given number of seconds.</summary>

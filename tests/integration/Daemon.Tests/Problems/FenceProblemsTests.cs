@@ -41,20 +41,20 @@ public sealed class FenceProblemsTests
     {
         var unresponsive = Machine(2, Capability(1, "no route to 10.0.9.12."), Capability(3, "no route to 10.0.9.12."));
 
-        var problem = Assert.Single(Detect(ProblemScenario.Table() with { Machines = [unresponsive] }));
+        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }));
 
-        Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.Command, problem.RunOnNode));
+        Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.SuggestedCommand, problem.NodeToRunCommandOn));
         Assert.Equal("The fence devices of n2 do not respond to n1 and n3: no route to 10.0.9.12.", problem.Text);
-        Assert.Empty(Detect(ProblemScenario.Table() with { Machines = [unresponsive] }, isMissing: true));   // a missing node's BMC may have lost power too
+        Assert.Empty(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }, isMissing: true));   // a missing node's BMC may have lost power too
     }
 
     [Fact]
     public void One_unresponsive_device_among_several_is_reported_by_the_node_that_checked_it()
     {
-        var problem = Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table() with { Machines = [Machine(2, Capability(1))] } }.DetectProblems(static facts => facts with
+        var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1))] } }.DetectProblems(static facts => facts with
         {
             Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scenario always has a quorum state
-            UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
+            UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
         }));
 
         Assert.Equal(("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsObservedLocally, problem.Text));
@@ -63,7 +63,7 @@ public sealed class FenceProblemsTests
     [Fact]
     public void A_device_failure_from_before_a_reload_is_not_reported()
     {
-        var notAsked = KeyValuePair.Create(ProblemScenario.Id(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
+        var notAsked = KeyValuePair.Create(ProblemFactsBuilder.NodeIdAt(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
 
         Assert.Empty(DetectWithFaultyDevice(Machine(2, notAsked), isMissing: false));
     }
@@ -82,10 +82,10 @@ public sealed class FenceProblemsTests
     {
         FenceDevice device = new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
 
-        var problems = new ProblemScenario(2) { Resources = StateWithExclusiveResource() }.DetectProblems(facts => facts with
+        var problems = new ProblemFactsBuilder(2) { Resources = StateWithExclusiveResource() }.DetectProblems(facts => facts with
         {
-            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(node => node with { Fence = [[device]] })] },
-            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(ProblemScenario.Id(0), 1, true), new QuorumMember(Second, 1, false)] },
+            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(node => node with { FencingLevels = [[device]] })] },
+            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(ProblemFactsBuilder.NodeIdAt(0), 1, true), new QuorumMember(Second, 1, false)] },
         });
 
         Assert.DoesNotContain(problems, static problem => problem.Id == "fence-missing:lab");
@@ -94,7 +94,7 @@ public sealed class FenceProblemsTests
     [Fact]
     public void Fencing_in_progress_is_reported_with_the_executing_node()
     {
-        var problem = Assert.Single(Detect(ProblemScenario.Table() with { Machines = [Machine(2, Capability(1)) with { Shooter = new NodeId(1) }] }, isMissing: true));
+        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1)) with { Shooter = new NodeId(1) }] }, isMissing: true));
 
         Assert.Equal(("fence-running:n2", "n1 is fencing n2."), (problem.Id, problem.Text));
     }
@@ -105,11 +105,11 @@ public sealed class FenceProblemsTests
     public void Node_that_stays_powered_off_is_reported_with_the_power_on_command(bool byOperator, string text)
     {
         var machine = Machine(2, Capability(1)) with { IsWantedOff = byOperator, Shots = [new LogPosition(1, 1)] };
-        var table = ProblemScenario.Table() with { Machines = [machine], ConfirmedDown = [Second] };
+        var table = ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine], ConfirmedDown = [Second] };
 
         var problem = Assert.Single(Detect(table, isMissing: true));
 
-        Assert.Equal(("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"), (problem.Id, problem.Level, problem.Text, problem.Command));
+        Assert.Equal(("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"), (problem.Id, problem.Level, problem.Text, problem.SuggestedCommand));
         Assert.Empty(Detect(table with { Machines = [machine with { IsStarting = true }] }, isMissing: true));   // the node is booting
     }
 
@@ -118,14 +118,14 @@ public sealed class FenceProblemsTests
     {
         var machine = Machine(2, Capability(1)) with { Shots = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
 
-        Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemScenario.Table() with { Machines = [machine] })).Id);
-        Assert.Equal("fence-running:n2", Assert.Single(Detect(ProblemScenario.Table() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // the limit does not apply to fencing requested by an operator
+        Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] })).Id);
+        Assert.Equal("fence-running:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // the limit does not apply to fencing requested by an operator
     }
 
     [Fact]
     public void Watchdog_that_is_unusable_for_self_fencing_is_reported_with_the_reason()
     {
-        IReadOnlyList<Problem> DetectWithTimeout(long milliseconds) => new ProblemScenario(3).DetectProblems(facts => facts with
+        IReadOnlyList<Problem> DetectWithTimeout(long milliseconds) => new ProblemFactsBuilder(3).DetectProblems(facts => facts with
         {
             Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(static node => node with { Watchdog = new WatchdogConfiguration("/dev/null", false) })] },
             Keeper = new KeeperFacts(true, DaemonVersion.Text) { Watchdog = new KeeperEvent.WatchdogStatus(milliseconds, "softdog is kept by the kernel alone") },
@@ -140,32 +140,32 @@ public sealed class FenceProblemsTests
     [Fact]
     public void Unconfirmed_power_off_asks_the_operator_to_check_the_host()
     {
-        var web = ProblemScenario.Resource(ResourceState.Blocked, null, "its power devices do not answer") with { LostWith = Second, NeedsOperator = true };
+        var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Blocked, null, "its power devices do not answer") with { LostWith = Second, NeedsOperator = true };
 
-        var problem = Assert.Single(Detect(ProblemScenario.Table(web) with { Machines = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }] }, isMissing: true));
+        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState(web) with { Machines = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }] }, isMissing: true));
 
-        Assert.Equal("mbr node confirm-down n2", problem.Command);
+        Assert.Equal("mbr node confirm-down n2", problem.SuggestedCommand);
         Assert.StartsWith("Check the host of n2", problem.NextStep, StringComparison.Ordinal);
     }
 
     private static IReadOnlyList<Problem> DetectWithFaultyDevice(MachineState machine, bool isMissing) =>
-        new ProblemScenario(3) { Resources = ProblemScenario.Table() with { Machines = [machine] } }.DetectProblems(facts => facts with
+        new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] } }.DetectProblems(facts => facts with
         {
             Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
-            UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
+            UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
         });
 
-    private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] capabilities) => new(ProblemScenario.Id(node - 1), capabilities);
+    private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] capabilities) => new(ProblemFactsBuilder.NodeIdAt(node - 1), capabilities);
 
-    private static KeyValuePair<NodeId, PowerMeans> Capability(int executor, string? failure = null) => KeyValuePair.Create(ProblemScenario.Id(executor - 1), new PowerMeans(Second, true, failure is null, failure ?? "it is on"));
+    private static KeyValuePair<NodeId, PowerMeans> Capability(int executor, string? failure = null) => KeyValuePair.Create(ProblemFactsBuilder.NodeIdAt(executor - 1), new PowerMeans(Second, true, failure is null, failure ?? "it is on"));
 
     private static FailoverState StateWithExclusiveResource(params MachineState[] machines)
     {
-        var web = ProblemScenario.Resource(ResourceState.Running);
-        return ProblemScenario.Table(web with { Spec = web.Spec with { Exclusive = true } }) with { Machines = machines };
+        var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running);
+        return ProblemFactsBuilder.CreateFailoverState(web with { Spec = web.Spec with { Exclusive = true } }) with { Machines = machines };
     }
 
-    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) => new ProblemScenario(3) { Resources = state }.DetectProblems(facts => facts with
+    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) => new ProblemFactsBuilder(3) { Resources = state }.DetectProblems(facts => facts with
     {
         Quorum = facts.Quorum! with { ProtocolVersion = protocolVersion, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
     });

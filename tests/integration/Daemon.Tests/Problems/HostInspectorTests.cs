@@ -18,12 +18,12 @@ public sealed class HostInspectorTests : IDisposable
         File.WriteAllText(file, Text);
         var active = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // not null: the file written above is valid
         var inspector = new HostInspector(file, _directory.FullName, new ManualTimeProvider());
-        var before = inspector.Collect(active).ConfigurationText;
+        var before = inspector.CollectFacts(active).ConfigurationText;
 
         File.WriteAllText(file, $"{Text}timing: fast\n");
 
-        Assert.NotEqual(before, inspector.Collect(active).ConfigurationText);
-        Assert.Equal(EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!), inspector.Collect(active).ConfigurationText);   // not null: the file is valid
+        Assert.NotEqual(before, inspector.CollectFacts(active).ConfigurationText);
+        Assert.Equal(EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!), inspector.CollectFacts(active).ConfigurationText);   // not null: the file is valid
     }
 
     /// <summary>A CA rotation has two steps. The second step removes the old CA and does not change the node's certificate file.</summary>
@@ -32,18 +32,18 @@ public sealed class HostInspectorTests : IDisposable
     {
         var old = CertificateAuthority.Create("old", DateTimeOffset.UtcNow, TimeSpan.FromDays(5));
         var next = CertificateAuthority.Create("next", DateTimeOffset.UtcNow, TimeSpan.FromDays(300));
-        var nodeCertificate = Access.AccessServer.Issue(next, CertificateUse.Client, "n1", [], TimeSpan.FromDays(200));
+        var nodeCertificate = Access.AccessControlTestServer.IssueCertificate(next, CertificateUse.Client, "n1", [], TimeSpan.FromDays(200));
         var file = Write("m.yaml", $"{Text}  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\nquorum: {{ witness: {{ address: \"127.0.0.1:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }} }}\n");
         Write("ca.pem", old.CertificatePem + next.CertificatePem);
         Write("node.pem", nodeCertificate.CertificatePem);
         Write("node.key", nodeCertificate.KeyPem);
         var active = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // not null: the file written above is valid
         var inspector = new HostInspector(file, _directory.FullName, TimeProvider.System);
-        Assert.True(inspector.Collect(active).WitnessCertificateLeft < TimeSpan.FromDays(6));
+        Assert.True(inspector.CollectFacts(active).WitnessCertificateLeft < TimeSpan.FromDays(6));
 
         Write("ca.pem", next.CertificatePem);
 
-        Assert.True(inspector.Collect(active).WitnessCertificateLeft > TimeSpan.FromDays(100));
+        Assert.True(inspector.CollectFacts(active).WitnessCertificateLeft > TimeSpan.FromDays(100));
     }
 
     private string Write(string name, string text)

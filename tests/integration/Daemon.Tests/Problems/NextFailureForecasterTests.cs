@@ -20,11 +20,11 @@ public sealed class NextFailureForecasterTests
     {
         var (members, grantHolders) = (ParseNodes(present), ParseNodes(granted ?? present));
         var options = new QuorumOptions { Self = members[0], Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))], Witness = witness, WitnessVotes = witness == WitnessAlgorithm.None ? 0 : 1UL };
-        var input = new QuorumInput(options, QuorumRecord.Empty, [.. members.Select(static node => new PresentNode(node, false, true, false))], witness != WitnessAlgorithm.None) { GrantedTo = grantHolders };
+        var input = new QuorumInput(options, QuorumRecord.Empty, [.. members.Select(static node => new PresentNode(node, false, true, false))], witness != WitnessAlgorithm.None) { WitnessGrantHolders = grantHolders };
         var decision = QuorumRule.Decide(input);
         var quorum = new QuorumState(null, decision.IsQuorate, decision.Votes, decision.Needed, decision.Expected, decision.Reason, [], 1, false, false, decision.Flags);
 
-        Assert.Equal(expected, NextFailureForecaster.Describe(quorum, input, null, static node => $"n{node}", witness != WitnessAlgorithm.None, nodeWithFullDisk == 0 ? [] : [new NodeId((ushort)nodeWithFullDisk)]));
+        Assert.Equal(expected, NextFailureForecaster.ComputeForecastText(quorum, input, null, static node => $"n{node}", witness != WitnessAlgorithm.None, nodeWithFullDisk == 0 ? [] : [new NodeId((ushort)nodeWithFullDisk)]));
 
         static NodeId[] ParseNodes(string text) => [.. text.Split(' ').Select(static id => new NodeId(ushort.Parse(id, System.Globalization.CultureInfo.InvariantCulture)))];
     }

@@ -18,10 +18,10 @@ public sealed class ProblemRegistryTests
     public void Problem_keeps_its_age_when_a_number_in_its_text_changes()
     {
         var registry = new ProblemRegistry(N1, _time);
-        registry.Update([DiskFullProblem("n1", "5 MiB are left")]);
+        registry.RebuildProblemList([DiskFullProblem("n1", "5 MiB are left")]);
         _time.Advance(TimeSpan.FromSeconds(10));
 
-        var problem = Assert.Single(registry.Update([DiskFullProblem("n1", "4 MiB are left")]));
+        var problem = Assert.Single(registry.RebuildProblemList([DiskFullProblem("n1", "4 MiB are left")]));
 
         Assert.Equal(("disk-full:n1", 10_000, "4 MiB are left"), (problem.Id, problem.SinceMs, problem.Text));
     }
@@ -32,11 +32,11 @@ public sealed class ProblemRegistryTests
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
         registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
 
-        Assert.Equal("disk-full:n2", Assert.Single(registry.Update([])).Id);
+        Assert.Equal("disk-full:n2", Assert.Single(registry.RebuildProblemList([])).Id);
 
         registry.SetMembers([N1]);
 
-        Assert.Empty(registry.Update([]));
+        Assert.Empty(registry.RebuildProblemList([]));
     }
 
     [Fact]
@@ -55,16 +55,16 @@ public sealed class ProblemRegistryTests
     public void Hidden_problem_reappears_on_every_member_when_the_time_expires()
     {
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
-        registry.Update([DiskFullProblem("n1", "full")]);
+        registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
 
         Assert.Null(registry.Hide("disk-full:n9", TimeSpan.FromHours(8)));
         Assert.NotNull(registry.Hide("disk-full:n1", TimeSpan.FromHours(8)));
         other.ReceiveReport(N1, registry.BuildReport([DiskFullProblem("n1", "full")])!);
 
-        Assert.True(Assert.Single(other.Update([])).HiddenMs > 0);
+        Assert.True(Assert.Single(other.RebuildProblemList([])).HiddenMs > 0);
         _time.Advance(TimeSpan.FromHours(9));
-        Assert.Equal(0, Assert.Single(other.Update([])).HiddenMs);
-        Assert.Equal(0, Assert.Single(registry.Update([DiskFullProblem("n1", "full")])).HiddenMs);
+        Assert.Equal(0, Assert.Single(other.RebuildProblemList([])).HiddenMs);
+        Assert.Equal(0, Assert.Single(registry.RebuildProblemList([DiskFullProblem("n1", "full")])).HiddenMs);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class ProblemRegistryTests
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
         registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n1", "the others say so")])!);
 
-        var problem = Assert.Single(registry.Update([DiskFullProblem("n1", "I say so")]));
+        var problem = Assert.Single(registry.RebuildProblemList([DiskFullProblem("n1", "I say so")]));
 
         Assert.Equal(("I say so", 2), (problem.Text, problem.ToldBy.Count));
     }
@@ -84,7 +84,7 @@ public sealed class ProblemRegistryTests
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
         registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n3", "at first hand")])!);
 
-        Assert.Equal("at first hand", Assert.Single(registry.Update([DiskFullProblem("n3", "only concluded") with { IsObservedLocally = false }])).Text);
+        Assert.Equal("at first hand", Assert.Single(registry.RebuildProblemList([DiskFullProblem("n3", "only concluded") with { IsObservedLocally = false }])).Text);
     }
 
     [Fact]
@@ -93,24 +93,24 @@ public sealed class ProblemRegistryTests
         var registry = new ProblemRegistry(N1, _time);
         var slow = new Problem(ProblemKind.ResourceMoving, "web", "web is being started.", "Wait.") { CriticalAfter = TimeSpan.FromMinutes(1) };
 
-        Assert.Equal(ProblemLevel.Warning, Assert.Single(registry.Update([slow])).Level);
+        Assert.Equal(ProblemLevel.Warning, Assert.Single(registry.RebuildProblemList([slow])).Level);
         _time.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal(ProblemLevel.Critical, Assert.Single(registry.Update([slow])).Level);
+        Assert.Equal(ProblemLevel.Critical, Assert.Single(registry.RebuildProblemList([slow])).Level);
     }
 
     [Fact]
     public void Clock_offsets_of_other_members_are_tracked_and_updated_after_a_clock_step()
     {
-        var ahead = new ManualTimeProvider { ClockAhead = TimeSpan.FromHours(1) };
+        var ahead = new ManualTimeProvider { WallClockOffset = TimeSpan.FromHours(1) };
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
         registry.ReceiveReport(N2, other.BuildReport([])!);
-        registry.Update([]);
+        registry.RebuildProblemList([]);
 
         Assert.Equal(TimeSpan.FromHours(1), registry.ClockOffsets[N2]);
         Assert.Null(other.BuildReport([]));
-        ahead.ClockAhead = TimeSpan.Zero;
+        ahead.WallClockOffset = TimeSpan.Zero;
         registry.ReceiveReport(N2, other.BuildReport([])!);
-        registry.Update([]);
+        registry.RebuildProblemList([]);
         Assert.Equal(TimeSpan.Zero, registry.ClockOffsets[N2]);
     }
 
@@ -121,7 +121,7 @@ public sealed class ProblemRegistryTests
         var registry = new ProblemRegistry(N1, _time);
 
         registry.ReceiveReport(N2, report.ToByteArray());
-        var shown = Assert.Single(registry.Update([]));
+        var shown = Assert.Single(registry.RebuildProblemList([]));
 
         Assert.Equal(("x:\\u{1b}[2J", "", 603), (shown.Id, shown.Command, shown.Text.Length));
     }
@@ -129,17 +129,17 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Later_unhide_wins_over_a_hide_from_a_node_whose_clock_is_ahead()
     {
-        var ahead = new ManualTimeProvider { ClockAhead = TimeSpan.FromHours(1) };
+        var ahead = new ManualTimeProvider { WallClockOffset = TimeSpan.FromHours(1) };
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
-        other.Update([DiskFullProblem("n2", "full")]);
+        other.RebuildProblemList([DiskFullProblem("n2", "full")]);
         other.Hide("disk-full:n2", TimeSpan.FromHours(8));
         registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
-        Assert.True(Assert.Single(registry.Update([])).HiddenMs > 0);
+        Assert.True(Assert.Single(registry.RebuildProblemList([])).HiddenMs > 0);
 
         registry.Hide("disk-full:n2", TimeSpan.Zero);
         other.ReceiveReport(N1, registry.BuildReport([])!);
 
-        Assert.Equal((0, 0), (Assert.Single(registry.Update([])).HiddenMs, Assert.Single(other.Update([DiskFullProblem("n2", "full")])).HiddenMs));
+        Assert.Equal((0, 0), (Assert.Single(registry.RebuildProblemList([])).HiddenMs, Assert.Single(other.RebuildProblemList([DiskFullProblem("n2", "full")])).HiddenMs));
     }
 
     [Fact]
@@ -147,14 +147,14 @@ public sealed class ProblemRegistryTests
     {
         var directory = Directory.CreateTempSubdirectory("membership-hidden-");
         var registry = new ProblemRegistry(N1, _time);
-        registry.Update([DiskFullProblem("n1", "full")]);
+        registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
         registry.Hide("disk-full:n1", TimeSpan.FromHours(8));
-        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written")).SaveIfChanged(registry.Hidden);
+        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written")).SaveIfChanged(registry.HiddenEntries);
 
         var next = new ProblemRegistry(N1, _time);
         next.RestoreHidden(new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be read")).Read());
 
-        Assert.True(Assert.Single(next.Update([DiskFullProblem("n1", "full")])).HiddenMs > 0);
+        Assert.True(Assert.Single(next.RebuildProblemList([DiskFullProblem("n1", "full")])).HiddenMs > 0);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, Assert.Single(directory.GetFiles()).UnixFileMode);
         directory.Delete(true);
     }
@@ -166,7 +166,7 @@ public sealed class ProblemRegistryTests
 
         registry.ReceiveReport(N2, [0xff, 0xff, 0xff]);
 
-        Assert.Equal("report-unreadable:2", Assert.Single(registry.Update([])).Id);
+        Assert.Equal("report-unreadable:2", Assert.Single(registry.RebuildProblemList([])).Id);
     }
 
     private static Problem DiskFullProblem(string node, string text) => new(ProblemKind.DiskFull, node, text, "Make room.") { IsObservedLocally = true };

@@ -22,8 +22,8 @@ public sealed class ChangedNodesTests
     public void Status_lists_the_active_configuration_and_views_keep_names_of_removed_nodes()
     {
         var current = new CurrentConfiguration(Nodes(1, 2, 3));
-        var views = new ProtoViews(current);
-        var builder = new StatusResponseBuilder(new DaemonIdentity(current, current.Value.Nodes[0], Incarnation, AllowFaultInjection: false), views, new ProtoQuorum(current, views));
+        var views = new ViewProtoMapper(current);
+        var builder = new StatusResponseBuilder(new DaemonIdentity(current, current.Value.Nodes[0], Incarnation, AllowFaultInjection: false), views, new QuorumProtoMapper(current, views));
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), 1, 1)), [Member(1), Member(3)], null, [], []);
         var state = new QuorumState(view, true, 2, 2, 3, $"2 of 3 votes of nodes {new NodeId(1)} and {new NodeId(3)}", [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, []);
 
@@ -41,10 +41,10 @@ public sealed class ChangedNodesTests
         await using var node = await TelemetryTestNode.StartAsync(nodes: 2);
         var current = node.Identity.Configuration;
         var snapshot = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new Daemon.Metrics.RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
-        var views = new ProtoViews(current);
+        var views = new ViewProtoMapper(current);
 
         current.Value = Nodes(1, 2, 3, 4);
-        var status = new StatusResponseBuilder(node.Identity, views, new ProtoQuorum(current, views)).Build(snapshot, isFresh: true, null, [], default, 0);
+        var status = new StatusResponseBuilder(node.Identity, views, new QuorumProtoMapper(current, views)).Build(snapshot, isFresh: true, null, [], default, 0);
 
         Assert.Equal([1U, 2U], status.Nodes.Select(each => each.Node));
         Assert.Equal([1U], status.Nodes[0].Hears);
@@ -56,11 +56,11 @@ public sealed class ChangedNodesTests
         var log = new RecordingLog();
         var current = new CurrentConfiguration(Nodes(2, 3));
         var logger = new RingEventLogger(log, "n2", current, TimeProvider.System);
-        var ringEvent = new RingEvent.FromNode(new NodeLogEvent.Ring(new TotemLogEvent.Consensus(RingId.None, NodeSet.Of(1))), default);
+        var ringEvent = new RingEvent.FromNode(new NodeLogEvent.Ring(new TotemLogEvent.ConsensusReached(RingId.None, NodeSet.FromPosition(1))), default);
 
-        logger.Add(ringEvent);
+        logger.Enqueue(ringEvent);
         current.Value = Nodes(1, 2, 3);
-        logger.Add(ringEvent);
+        logger.Enqueue(ringEvent);
         logger.Complete();
         await logger.RunAsync();
 
@@ -71,7 +71,7 @@ public sealed class ChangedNodesTests
     public void Node_membership_state_is_tracked_by_node_id()
     {
         var states = new NodeStateTracker(new NodeId(2));
-        states.OnPeerChanged(new NodeId(9), PeerState.Reachable, PeerReason.Heard, new Instant(5));
+        states.OnPeerChanged(new NodeId(9), PeerState.Reachable, PeerChangeReason.Heard, new Instant(5));
         states.OnViewInstalled(new View(ViewId.Regular(new RingId(new NodeId(2), 1, 1)), [Member(2), Member(9)], null, [], []), new Instant(7));
         states.OnViewInstalled(new View(ViewId.Regular(new RingId(new NodeId(2), 2, 1)), [Member(2)], null, [], []), new Instant(8));
 
@@ -104,7 +104,7 @@ public sealed class ChangedNodesTests
         await using var node = await TelemetryTestNode.StartAsync();
         var current = node.Identity.Configuration;
         var before = current.Value;
-        var extended = before.WithNonVotingNodes([new NodeConfiguration("n9", new NodeId(9), [FreePorts.Next(IPAddress.Parse("127.0.0.9"))], 1)]);
+        var extended = before.WithNonVotingNodes([new NodeConfiguration("n9", new NodeId(9), [FreePorts.AllocateEndpoint(IPAddress.Parse("127.0.0.9"))], 1)]);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
 
         await node.Host.InvokeAsync(loop => loop.Reconfigure(extended, keys, current), CancellationToken.None);

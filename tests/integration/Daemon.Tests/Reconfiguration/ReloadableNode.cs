@@ -24,7 +24,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
     private readonly StateDirectory _state;
     private readonly ViewHistory _views = new();
     private readonly ConfigurationSignals _signals = new();
-    private readonly RingRecords _records;
+    private readonly RingEventStores _records;
     private readonly Task[] _loops;
 
     /// <summary>Starts the named node from the given configuration file.</summary>
@@ -32,32 +32,32 @@ internal sealed class ReloadableNode : IAsyncDisposable
     {
         var result = ConfigurationReader.ReadFile(file, name);
         var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
-        var self = configuration.Find(name)!;   // not null: the reader checked that the node is listed
+        var self = configuration.FindNode(name)!;   // not null: the reader checked that the node is listed
         _state = StateDirectory.Open($"{file}.state", acceptNewIdentity: false);
-        Current = new CurrentConfiguration(configuration);
-        Current.Value = ConfigurationFollower.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
+        ActiveConfiguration = new CurrentConfiguration(configuration);
+        ActiveConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
         var incarnation = new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
-        _records = new RingRecords(
-            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
+        _records = new RingEventStores(
+            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
         var start = new NodeStartOptions(
-            Current.Value.LinkOptions(self.Id, Keys), Current.Value.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.GroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, self.Id.Value)
-        { ConfigurationText = ConfigurationDigest.ToCanonicalText(configuration), Resources = configuration.Resources, Tables = _state.Tables };
-        var options = new RingHostOptions { Peers = [.. Current.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))], Self = self.Id, TripwireRetry = configuration.Timing.LinkDown };
-        Host = RingHost.Start(options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.Short, _records, _ => { }, configuration: _signals), _state);
-        Reload = new ConfigurationReload(Host, configuration, name, Keys, Current);
-        var follower = new ConfigurationFollower(Host, configuration, self, Current, Reload, _signals, _ => { }, new RecordingLog());
+            ActiveConfiguration.Value.CreateLinkOptions(self.Id, Keys), ActiveConfiguration.Value.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, self.Id.Value)
+        { ConfigurationText = ConfigurationDigest.ToCanonicalText(configuration), Resources = configuration.Resources, PersistedTables = _state.Tables };
+        var options = new RingHostOptions { Peers = [.. ActiveConfiguration.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))], Self = self.Id, TripwireRetryInterval = configuration.Timing.LinkDownTimeout };
+        Host = RingHost.Start(options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.ShortId, _records, _ => { }, configuration: _signals), _state);
+        Reload = new ConfigurationReloader(Host, configuration, name, Keys, ActiveConfiguration);
+        var follower = new CommittedConfigurationApplier(Host, configuration, self, ActiveConfiguration, Reload, _signals, _ => { }, new RecordingLog());
         _signals.NotifyChanged();
         _loops = [follower.RunAsync(_shutdown.Token), new ReloadLoop(_signals, Reload, new RecordingLog()).RunAsync(_shutdown.Token)];
     }
 
     public RingHost Host { get; }
 
-    public CurrentConfiguration Current { get; }
+    public CurrentConfiguration ActiveConfiguration { get; }
 
-    public ConfigurationReload Reload { get; }
+    public ConfigurationReloader Reload { get; }
 
     /// <summary>The ids of the members of the node's current view, in ascending order.</summary>
-    public IReadOnlyList<int> Members => [.. (_views.LastRegular?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
+    public IReadOnlyList<int> ViewMemberIds => [.. (_views.LastRegularView?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
 
     /// <summary>Requests a configuration reload, as SIGHUP does.</summary>
     public void RequestReload() => _signals.RequestReload();
@@ -66,7 +66,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
     public async Task<V1.GetConfigurationResponse> GetConfigurationResponseAsync()
     {
         var (configuration, resources) = await Host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
-        return new ProtoConfiguration(Current, _views, Reload).ToProto(configuration, resources);
+        return new ConfigurationProtoMapper(ActiveConfiguration, _views, Reload).ToProto(configuration, resources);
     }
 
     /// <summary>Returns this node's view of the cluster's active configuration.</summary>
@@ -85,6 +85,6 @@ internal sealed class ReloadableNode : IAsyncDisposable
         await Host.DisposeAsync();
         _state.Dispose();
         _shutdown.Dispose();
-        UnexpectedErrors.ThrowIfAnyIn([exit.Message]);
+        UnexpectedErrorCollector.ThrowIfAnyIn([exit.Message]);
     }
 }

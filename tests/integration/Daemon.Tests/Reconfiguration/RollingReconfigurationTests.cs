@@ -8,10 +8,10 @@ namespace Membership.Daemon.Tests.Reconfiguration;
 [Collection(NonParallelCollection.Name)]
 public sealed class RollingReconfigurationTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-moving-");
-    private readonly int _port = FreePorts.Next(IPAddress.Loopback).Port;
+    private readonly int _port = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
     private readonly ReloadableNode?[] _nodes = new ReloadableNode?[3];
 
     /// <summary>Each letter is a network, and each word lists a node's links. One word applies to all nodes; three words apply to n1, n2 and n3.</summary>
@@ -22,15 +22,15 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
     [InlineData("AB", "B", 3, 2, 1)]
     public async Task Running_node_is_reached_at_its_old_address_until_it_restarts_with_the_new_file(string before, string after, params int[] order)
     {
-        Write(before, 1, 2, 3);
+        WriteConfigurations(before, 1, 2, 3);
         foreach (var node in order) Start(node);
         await WaitForFullViewAsync();
 
-        Write(after, 1, 2, 3);
+        WriteConfigurations(after, 1, 2, 3);
         foreach (var node in _nodes) node!.RequestReload();   // not null: all nodes are running
         var text = ConfigurationDigest.ToCanonicalText(ConfigurationReader.ReadFile(GetFilePath(1), null).Configuration!);   // not null: this test wrote a valid file
-        await WaitOnAllNodesAsync(async node => (await node.GetConfigurationStateAsync()).Active.Text == text, "the new configuration is active");
-        await Task.Delay(TimingConfiguration.Fast.DetectionWorstCase);   // long enough for a lost node to be removed from the view
+        await WaitOnAllNodesAsync(async node => (await node.GetConfigurationStateAsync()).Active.ClusterConfigurationText == text, "the new configuration is active");
+        await Task.Delay(TimingConfiguration.Fast.MaxFailureDetectionTime);   // long enough for a lost node to be removed from the view
         await WaitForFullViewAsync();
 
         foreach (var node in order)
@@ -44,11 +44,11 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
     [Fact]
     public async Task Node_restarted_with_an_address_changed_only_in_its_own_file_rejoins()
     {
-        Write("A", 1, 2, 3);
+        WriteConfigurations("A", 1, 2, 3);
         for (var node = 1; node <= 3; node++) Start(node);
         await WaitForFullViewAsync();
 
-        Write("A A C", 3);
+        WriteConfigurations("A A C", 3);
         await StopAsync(3);
         Start(3);
 
@@ -58,18 +58,18 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
     [Fact]
     public async Task Differing_resources_section_is_reported_by_all_nodes_until_all_files_match()
     {
-        Write("A", 1, 2, 3);
+        WriteConfigurations("A", 1, 2, 3);
         AddResource("1", 1, 2, 3);
         for (var node = 1; node <= 3; node++) Start(node);
         await WaitForFullViewAsync();
         await WaitOnAllNodesAsync(static async node => (await node.GetResourcesAsync()).Section != 0, "the resources section is active");   // Settled would not do: it is also true for a node that is alone
 
-        Write("A", 2);
+        WriteConfigurations("A", 2);
         AddResource("2", 2);
         _nodes[1]!.RequestReload();   // not null: the node is running
         await WaitOnAllNodesAsync(static async node => await node.GetConfigurationResponseAsync() is { Settled: false } response && response.Files.Where(static file => file.State != V1.NodeFileState.InForce).Select(static file => file.Name).SequenceEqual(["n2"]) && response.State.Contains("n2", StringComparison.Ordinal), "n2 is reported with a different resources section");
 
-        Write("A", 1, 3);
+        WriteConfigurations("A", 1, 3);
         AddResource("2", 1, 3);
         Assert.Equal(["resources.web"], (await _nodes[0]!.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Select(static difference => difference.What));   // not null: the node is running
         _nodes[0]!.RequestReload();
@@ -96,7 +96,7 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         _nodes[node - 1] = null;
     }
 
-    private void Write(string links, params int[] files)
+    private void WriteConfigurations(string links, params int[] files)
     {
         var linksByNode = links.Split(' ');
         var nodes = Enumerable.Range(1, 3).Select(node => string.Create(CultureInfo.InvariantCulture,
@@ -109,7 +109,7 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         foreach (var file in files) File.AppendAllText(GetFilePath(file), $"resources: [{{ name: web, type: process, command: [/usr/bin/sleep, \"{argument}\"] }}]\n");
     }
 
-    private Task WaitForFullViewAsync() => WaitOnAllNodesAsync(static node => Task.FromResult(node.Members.SequenceEqual([1, 2, 3])), "all three nodes are in one view");
+    private Task WaitForFullViewAsync() => WaitOnAllNodesAsync(static node => Task.FromResult(node.ViewMemberIds.SequenceEqual([1, 2, 3])), "all three nodes are in one view");
 
     private async Task WaitOnAllNodesAsync(Func<ReloadableNode, Task<bool>> condition, string description)
     {
@@ -118,7 +118,7 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         {
             while (!await condition(node))
             {
-                Assert.True(TimeProvider.System.GetElapsedTime(start) < Limit, $"timed out after {Limit} waiting until {description}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.Members ?? [])}]"))}");
+                Assert.True(TimeProvider.System.GetElapsedTime(start) < WaitTimeout, $"timed out after {WaitTimeout} waiting until {description}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]"))}");
                 await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System);
             }
         }

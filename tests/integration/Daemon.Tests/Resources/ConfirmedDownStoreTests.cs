@@ -19,11 +19,11 @@ public sealed class ConfirmedDownStoreTests : IDisposable
     [Fact]
     public void Confirmations_survive_a_daemon_restart_within_the_same_host_boot()
     {
-        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity())) store.Save([First, Third]);
+        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) store.Save([First, Third]);
 
-        using (var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity())) Assert.Equal([First, Third], next.Recovered);
-        using var later = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity());
-        Assert.Empty(later.Recovered);   // the second daemon did not save the confirmations again
+        using (var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) Assert.Equal([First, Third], next.RecoveredConfirmations);
+        using var later = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId());
+        Assert.Empty(later.RecoveredConfirmations);   // the second daemon did not save the confirmations again
     }
 
     [Fact]
@@ -31,23 +31,23 @@ public sealed class ConfirmedDownStoreTests : IDisposable
     {
         using (var store = new ConfirmedDownStore(StoreFile, new byte[24])) store.Save([First]);
 
-        using var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity());
+        using var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId());
 
-        Assert.Empty(next.Recovered);
+        Assert.Empty(next.RecoveredConfirmations);
     }
 
     [Fact]
     public void Confirmation_for_a_node_that_rejoined_is_removed_immediately()
     {
-        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity()))
+        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId()))
         {
             store.Save([First, Third]);
             store.Remove([new NodeId(2), new NodeId(3)]);
         }
 
-        using var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity());
+        using var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId());
 
-        Assert.Equal([First], next.Recovered);
+        Assert.Equal([First], next.RecoveredConfirmations);
     }
 
     [Theory]
@@ -55,10 +55,10 @@ public sealed class ConfirmedDownStoreTests : IDisposable
     [InlineData(false)]
     public void Recovered_confirmations_apply_only_while_the_previous_daemons_lease_is_valid(bool isLeaseValid)
     {
-        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity())) store.Save([First]);
+        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) store.Save([First]);
         var lease = LeasePage.Create(Path.Combine(_directory.FullName, "lease"));
-        lease.Write(isLeaseValid ? long.MaxValue : 1);
-        using var feed = new ResourceFeed(lease, confirmedDown: new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity()));
+        lease.WriteDeadline(isLeaseValid ? long.MaxValue : 1);
+        using var feed = new ResourceOutputRouter(lease, confirmedDown: new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId()));
 
         Assert.Equal(isLeaseValid ? [First] : [], feed.TakeRecoveredConfirmations());
         Assert.Empty(feed.TakeRecoveredConfirmations());

@@ -8,36 +8,36 @@ namespace Membership.Daemon.Tests.Resources;
 public sealed class ConsumerTableTests : IConsumerEffects
 {
     private const long Millisecond = 1_000_000;
-    private const long Lease = 1000;
-    private const long Margin = Lease / 5;
+    private const long LeaseMs = 1000;
+    private const long MarginMs = LeaseMs / 5;
 
     private readonly List<string> _events = [];
-    private readonly ConsumerClient _client = new("report");
-    private readonly ConsumerClient _standbyClient = new("report");
+    private readonly ResourceServingClient _client = new("report");
+    private readonly ResourceServingClient _standbyClient = new("report");
     private IReadOnlyList<ConsumerRecord> _persisted = [];
     private string? _diskFailure;
     private long _now = 5000;
     private long _leaseEnd;
-    private ConsumerTable _table;
+    private ConsumerResourceTable _table;
 
     public ConsumerTableTests()
     {
-        _leaseEnd = _now + Lease;
-        _table = new ConsumerTable(this, [], 0);
+        _leaseEnd = _now + LeaseMs;
+        _table = new ConsumerResourceTable(this, [], 0);
     }
 
-    private ConsumerTime Time => new(_leaseEnd * Millisecond, _now * Millisecond, Lease * Millisecond);
+    private LeaseClockReading Time => new(_leaseEnd * Millisecond, _now * Millisecond, LeaseMs * Millisecond);
 
     [Fact]
     public void Client_is_started_gets_time_bounded_by_the_lease_and_stops_on_request()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         Start(7);
-        RequestTime(_client, 7, sent: 42);
+        RequestLeaseRenewal(_client, 7, sent: 42);
         _table.HandleStarted(_client, new ServeStarted { Hold = 7 });
         RenewLease();
         AdvanceTime(100);
-        RequestTime(_client, 7, sent: 43);
+        RequestLeaseRenewal(_client, 7, sent: 43);
         Stop(7);
         _table.HandleEnded(_client, new ServeEnded { Hold = 7 }, Time);
 
@@ -49,7 +49,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Start_fails_immediately_if_no_client_offers_the_resource()
     {
-        _table.Offer(new ConsumerClient("another"), 0, Time);
+        _table.HandleServeOffer(new ResourceServingClient("another"), 0, Time);
 
         Start(7);
 
@@ -59,11 +59,11 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Start_fails_without_a_lease_or_if_the_hold_cannot_be_persisted()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         _diskFailure = "the disk is full";
         Start(7);
         _diskFailure = null;
-        AdvanceTime(Lease);
+        AdvanceTime(LeaseMs);
         Start(8);
 
         Assert.Equal(["offered report", "failed 7: the disk is full", "failed 8 on lease expiry: was not started: this node's lease has expired"], _events);
@@ -73,10 +73,10 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Another_client_is_tried_after_one_does_not_respond()
     {
-        _table.Offer(_client, 0, Time);
-        _table.Offer(_standbyClient, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
+        _table.HandleServeOffer(_standbyClient, 0, Time);
         Start(7);
-        AdvanceTime(Lease + Margin);
+        AdvanceTime(LeaseMs + MarginMs);
         RenewLease();
 
         Start(8);
@@ -87,13 +87,13 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Standby_client_takes_over_only_after_the_granted_time_plus_a_fifth_of_a_lease()
     {
-        _table.Offer(_client, 0, Time);
-        _table.Offer(_standbyClient, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
+        _table.HandleServeOffer(_standbyClient, 0, Time);
         Start(7);
-        RequestTime(_client, 7);
+        RequestLeaseRenewal(_client, 7);
         _table.RemoveClient(_client);
 
-        AdvanceTime(Lease + Margin - 1);
+        AdvanceTime(LeaseMs + MarginMs - 1);
         RenewLease();
         Assert.Equal((_now + 1) * Millisecond, _table.NextDeadline(Time));
         Assert.DoesNotContain(_events, line => line.StartsWith("failed", StringComparison.Ordinal));
@@ -108,12 +108,12 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Expired_grant_is_not_revived_by_a_lease_renewal()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         Start(7);
-        RequestTime(_client, 7);
-        AdvanceTime(Lease);
+        RequestLeaseRenewal(_client, 7);
+        AdvanceTime(LeaseMs);
         RenewLease();
-        RequestTime(_client, 7);
+        RequestLeaseRenewal(_client, 7);
         _table.HandleEnded(_client, new ServeEnded { Hold = 7, OutOfTime = true }, Time);
 
         Assert.Equal("stop 7", TakeResponses(_client)[^1]);
@@ -123,13 +123,13 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Reconnected_client_keeps_its_hold()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         Start(7);
         _table.RemoveClient(_client);
-        var reconnected = new ConsumerClient("report");
+        var reconnected = new ResourceServingClient("report");
 
-        _table.Offer(reconnected, 7, Time);
-        RequestTime(reconnected, 7, sent: 1);
+        _table.HandleServeOffer(reconnected, 7, Time);
+        RequestLeaseRenewal(reconnected, 7, sent: 1);
 
         Assert.Equal(["time 7 sent 1: 900, 1000"], TakeResponses(reconnected));
         Assert.Equal("running 7", _events[^1]);
@@ -139,23 +139,23 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Restarted_daemon_waits_for_persisted_holds_until_the_previous_lease_has_expired()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         Start(7);
         var before = _leaseEnd;
 
-        _table = new ConsumerTable(this, _persisted, before * Millisecond);
-        AdvanceTime(Lease / 2);
+        _table = new ConsumerResourceTable(this, _persisted, before * Millisecond);
+        AdvanceTime(LeaseMs / 2);
         RenewLease();
-        Assert.Equal((before + Margin) * Millisecond, _table.NextDeadline(Time));
-        var reconnected = new ConsumerClient("report");
-        _table.Offer(reconnected, 7, Time);
-        RequestTime(reconnected, 7, sent: 1);
-        _table.Adopt();
-        RequestTime(reconnected, 7, sent: 2);
+        Assert.Equal((before + MarginMs) * Millisecond, _table.NextDeadline(Time));
+        var reconnected = new ResourceServingClient("report");
+        _table.HandleServeOffer(reconnected, 7, Time);
+        RequestLeaseRenewal(reconnected, 7, sent: 1);
+        _table.AdoptRecoveredResources();
+        RequestLeaseRenewal(reconnected, 7, sent: 2);
         Assert.Equal(["time 7 sent 1: 400, 500", "time 7 sent 2: 900, 1000"], TakeResponses(reconnected));   // the granted time is extended only after the node has adopted the resource
 
-        _table = new ConsumerTable(this, _persisted, before * Millisecond);
-        AdvanceTime((Lease / 2) + Margin);
+        _table = new ConsumerResourceTable(this, _persisted, before * Millisecond);
+        AdvanceTime((LeaseMs / 2) + MarginMs);
         Assert.Equal("failed 7: its client disconnected or timed out", _events[^1]);
         Assert.Empty(_persisted);
     }
@@ -163,19 +163,19 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Client_that_exceeds_the_stop_timeout_gets_no_more_time()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         Start(7, stopTimeout: 300);
         Stop(7);
         AdvanceTime(200);
         RenewLease();
-        RequestTime(_client, 7);
+        RequestLeaseRenewal(_client, 7);
         Stop(7);   // repeating the stop command does not restart the timeout
         AdvanceTime(100);
         RenewLease();
-        RequestTime(_client, 7);
+        RequestLeaseRenewal(_client, 7);
         Assert.Equal(["start 7", "stop 7", "time 7 sent 0: 900, 1000", "time 7 sent 0: 800, 900"], TakeResponses(_client));
 
-        AdvanceTime(900 + Margin);
+        AdvanceTime(900 + MarginMs);
 
         Assert.Equal("stopped 7: stopped on request; its client did not confirm the stop, and its granted time has expired", _events[^1]);
     }
@@ -183,8 +183,8 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Failure_carries_the_clients_reason_and_another_client_is_tried_first()
     {
-        _table.Offer(_client, 0, Time);
-        _table.Offer(_standbyClient, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
+        _table.HandleServeOffer(_standbyClient, 0, Time);
         Start(7);
         _table.HandleEnded(_client, new ServeEnded { Hold = 7, Failed = true, Reason = "the database\nis away" }, Time);
         Start(8);
@@ -198,7 +198,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
     [Fact]
     public void Newer_start_waits_until_the_earlier_hold_has_ended()
     {
-        _table.Offer(_client, 0, Time);
+        _table.HandleServeOffer(_client, 0, Time);
         Start(7);
         Start(8);
         Assert.Equal(["start 7", "stop 7"], TakeResponses(_client));
@@ -214,8 +214,8 @@ public sealed class ConsumerTableTests : IConsumerEffects
     public void Unknown_hold_is_reported_as_stopped_and_a_client_that_claims_it_must_stop()
     {
         Stop(7);
-        _table.Offer(_client, 7, Time);
-        RequestTime(_client, 8);
+        _table.HandleServeOffer(_client, 7, Time);
+        RequestLeaseRenewal(_client, 8);
 
         Assert.Equal(["stopped 7: not running on this node"], _events);
         Assert.Equal(["stop 7", "stop 8"], TakeResponses(_client));
@@ -240,9 +240,9 @@ public sealed class ConsumerTableTests : IConsumerEffects
 
     private void Stop(ulong hold) => _table.Stop(new KeeperCommand.Stop("report", hold), Time);
 
-    private void RequestTime(ConsumerClient client, ulong hold, ulong sent = 0) => _table.Renew(client, new ServeAsk { Hold = hold, Sent = sent }, Time);
+    private void RequestLeaseRenewal(ResourceServingClient client, ulong hold, ulong sent = 0) => _table.HandleRenewalRequest(client, new ServeAsk { Hold = hold, Sent = sent }, Time);
 
-    private void RenewLease() => _leaseEnd = _now + Lease;
+    private void RenewLease() => _leaseEnd = _now + LeaseMs;
 
     private void AdvanceTime(long time)
     {
@@ -250,7 +250,7 @@ public sealed class ConsumerTableTests : IConsumerEffects
         _table.Tick(Time);
     }
 
-    private static List<string> TakeResponses(ConsumerClient client)
+    private static List<string> TakeResponses(ResourceServingClient client)
     {
         List<string> responses = [];
         while (client.Responses.TryRead(out var response))

@@ -13,9 +13,9 @@ public sealed class KeeperDirectoryLockTests : IDisposable
     {
         using (KeeperDirectoryLock.Acquire(_directory, static _ => null))
         {
-            var refused = Assert.Throws<StartException>(() => KeeperDirectoryLock.Acquire(_directory, static _ => null));
+            var refused = Assert.Throws<DaemonStartException>(() => KeeperDirectoryLock.Acquire(_directory, static _ => null));
 
-            Assert.Equal(ExitCode.BadState, refused.ExitCode);
+            Assert.Equal(ExitCode.BadStateDirectory, refused.ExitCode);
             Assert.Contains($"is already used by another membershipd (process {Environment.ProcessId})", refused.Message, StringComparison.Ordinal);
             Assert.Contains("--keeper-dir DIR", refused.Message, StringComparison.Ordinal);
         }

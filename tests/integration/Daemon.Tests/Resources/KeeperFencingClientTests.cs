@@ -11,7 +11,7 @@ public class KeeperFencingClientTests
 {
     private static readonly NodeConfiguration Target = new("n2", new NodeId(2), [], 1)
     {
-        Fence = [[new FenceDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "3" }, "/secret", TimeSpan.FromSeconds(10), false)]],
+        FencingLevels = [[new FenceDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "3" }, "/secret", TimeSpan.FromSeconds(10), false)]],
     };
 
     private readonly ManualTimeProvider _time = new();
@@ -38,13 +38,13 @@ public class KeeperFencingClientTests
     [Fact]
     public async Task Fence_command_carries_the_configured_devices_and_a_deadline()
     {
-        var before = LeasePage.Now;
+        var before = LeasePage.MonotonicNowNs;
         var pending = CreateConnectedClient().ExecuteAsync(Target, PowerAction.Status, CancellationToken.None);
         var command = await _sent.Reader.ReadAsync();
 
         var device = Assert.Single(Assert.Single(command.Levels));
         Assert.Equal(("n2", "fence_apc", "3", "/secret", 10_000), (command.Node, device.Agent, device.Parameters["plug"], device.SecretFile, device.TimeoutMs));
-        Assert.InRange(command.Until, before + 10_000_000_000, LeasePage.Now + 10_000_000_000);
+        Assert.InRange(command.Until, before + 10_000_000_000, LeasePage.MonotonicNowNs + 10_000_000_000);
         Assert.Null(command.Breaks);
         Assert.False(pending.IsCompleted);
     }

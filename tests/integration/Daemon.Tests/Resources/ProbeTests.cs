@@ -13,14 +13,14 @@ public class ProbeTests
     {
         var tracker = new ProbeFailureTracker();
 
-        Assert.True(tracker.Update([("a", true), ("b", false)]));
-        Assert.Equal(["a"], tracker.Failed);
-        Assert.False(tracker.Update([("a", null), ("b", null)]));
-        Assert.False(tracker.Update([("a", false), ("b", true)]));
-        Assert.False(tracker.Update([("a", null), ("b", null)]));
-        Assert.True(tracker.Update([("a", false), ("b", true)]));
-        Assert.Equal(["b"], tracker.Failed);
-        Assert.True(tracker.Update([]));
+        Assert.True(tracker.ApplyProbeResults([("a", true), ("b", false)]));
+        Assert.Equal(["a"], tracker.FailedProbes);
+        Assert.False(tracker.ApplyProbeResults([("a", null), ("b", null)]));
+        Assert.False(tracker.ApplyProbeResults([("a", false), ("b", true)]));
+        Assert.False(tracker.ApplyProbeResults([("a", null), ("b", null)]));
+        Assert.True(tracker.ApplyProbeResults([("a", false), ("b", true)]));
+        Assert.Equal(["b"], tracker.FailedProbes);
+        Assert.True(tracker.ApplyProbeResults([]));
     }
 
     [Fact]
@@ -42,8 +42,8 @@ public class ProbeTests
         probes.OnDisconnected();
 
         Assert.Null(await second);
-        Assert.False(probes.IsUnsupported);
+        Assert.False(probes.IsKeeperTooOldForProbes);
         probes.OnConnected(null);
-        Assert.True(probes.IsUnsupported);
+        Assert.True(probes.IsKeeperTooOldForProbes);
     }
 }

@@ -14,7 +14,7 @@ public sealed class ResourceFeedTests
         var file = Path.GetTempFileName();
         try
         {
-            using var feed = new ResourceFeed(LeasePage.Create(file));
+            using var feed = new ResourceOutputRouter(LeasePage.Create(file));
             var commands = feed.ResetCommandQueue();
             FailoverState StateInEra(ulong era, bool isPrimary = true) => FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
 
@@ -35,10 +35,10 @@ public sealed class ResourceFeedTests
     [InlineData(false)]
     public void Start_command_carries_the_exclusive_flag_for_the_watchdog(bool isExclusive)
     {
-        using var feed = new ResourceFeed(null);
+        using var feed = new ResourceOutputRouter(null);
         var commands = feed.ResetCommandQueue();
 
-        feed.Start(new ResourceSpec("db", "process", "{}") { Exclusive = isExclusive }, 7);
+        feed.EnqueueResourceStart(new ResourceSpec("db", "process", "{}") { Exclusive = isExclusive }, 7);
 
         Assert.True(commands.TryRead(out var command));
         Assert.Equal(isExclusive, Assert.IsType<KeeperCommand.Start>(command).Exclusive);
@@ -51,16 +51,16 @@ public sealed class ResourceFeedTests
         try
         {
             var page = LeasePage.Create(file);
-            page.Write(5);
-            using var feed = new ResourceFeed(page);
+            page.WriteDeadline(5);
+            using var feed = new ResourceOutputRouter(page);
 
-            feed.LeaseRenewed(10);
-            Assert.Equal(5, page.Read());
+            feed.RecordLeaseRenewal(10);
+            Assert.Equal(5, page.ReadDeadline());
 
             feed.StartExtendingLease();
-            Assert.Equal(10, page.Read());
-            feed.LeaseRenewed(20);
-            Assert.Equal(20, page.Read());
+            Assert.Equal(10, page.ReadDeadline());
+            feed.RecordLeaseRenewal(20);
+            Assert.Equal(20, page.ReadDeadline());
         }
         finally
         {

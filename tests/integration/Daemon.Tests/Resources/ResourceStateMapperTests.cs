@@ -59,6 +59,6 @@ public sealed class ResourceStateMapperTests
         var nodes = string.Concat(Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
         var configuration = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // not null: the file is valid
         var current = new CurrentConfiguration(configuration);
-        return new ResourceStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), new QuorumHistory(new ViewHistory()));
+        return new ResourceStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), new QuorumHistory(new ViewHistory()));
     }
 }

@@ -11,7 +11,7 @@ public sealed class StopTimesTests
     {
         ResourceSpec[] specs = [CreateSpec("fs", 10), CreateSpec("db", 40, "fs"), CreateSpec("app", 30, "db"), CreateSpec("log", 5, "db"), CreateSpec("web", 60)];
 
-        Assert.Equal((TimeSpan.FromSeconds(80), TimeSpan.Zero), (StopTimes.GetWorstCase(specs), StopTimes.GetWorstCase([])));
+        Assert.Equal((TimeSpan.FromSeconds(80), TimeSpan.Zero), (ResourceStopTimeEstimator.GetWorstCase(specs), ResourceStopTimeEstimator.GetWorstCase([])));
 
         static ResourceSpec CreateSpec(string name, int seconds, string? with = null) => new(name, "process", "{}") { With = with, StopTimeout = TimeSpan.FromSeconds(seconds) };
     }

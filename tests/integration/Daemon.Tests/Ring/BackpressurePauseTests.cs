@@ -18,14 +18,14 @@ public sealed class BackpressurePauseTests
         {
             Nodes = new NodeTable([.. Enumerable.Range(1, nodes).Select(id => new NodeId((ushort)id))]),
             Self = new NodeId(1),
-            Token = TimeSpan.FromMilliseconds(tokenMs),
-            LinkDown = TimeSpan.FromMilliseconds(linkDownMs),
+            TokenTimeout = TimeSpan.FromMilliseconds(tokenMs),
+            LinkDownTimeout = TimeSpan.FromMilliseconds(linkDownMs),
         };
 
         var longest = RingLoop.ComputeMaxBackpressurePause(timing);
 
         Assert.Equal(expectedMs, longest.TotalMilliseconds, 3);   // a TimeSpan has ticks of 100 ns
-        Assert.InRange(longest * nodes, TimeSpan.Zero, timing.Token / 4);
-        Assert.InRange(longest, TimeSpan.Zero, timing.LinkDown / 4);
+        Assert.InRange(longest * nodes, TimeSpan.Zero, timing.TokenTimeout / 4);
+        Assert.InRange(longest, TimeSpan.Zero, timing.LinkDownTimeout / 4);
     }
 }

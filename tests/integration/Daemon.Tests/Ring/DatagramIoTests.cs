@@ -50,13 +50,13 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         using var pair = new SocketPair("127.0.0.1");
         const int Segments = 46;
         const int SegmentBytes = 1400;
-        const int Bursts = 100_000 / Segments / Allocations.Rounds;
+        const int Bursts = 100_000 / Segments / AllocationMeter.RoundCount;
         var burst = RandomBytes(Segments * SegmentBytes);
         for (var warm = 0; warm < 200; warm++) RoundTrip();
         var counters = (Sent: pair.First.Counters[0], Received: pair.Second.Counters[0]);
         var (datagrams, sends, receives) = (counters.Received.DatagramsReceived, counters.Sent.SendCalls, counters.Received.ReceiveCalls);
 
-        var allocated = Allocations.Measure(() =>
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
         {
             for (var i = 0; i < Bursts; i++) RoundTrip();
         });
@@ -65,7 +65,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         var perSend = (double)datagrams / (counters.Sent.SendCalls - sends);
         var perReceive = (double)datagrams / (counters.Received.ReceiveCalls - receives);
         output.WriteLine($"{datagrams} datagrams, {perSend:F1} per send call, {perReceive:F1} per receive call, {allocated} bytes allocated");
-        Assert.Equal(Allocations.Rounds * Bursts * Segments, datagrams);
+        Assert.Equal(AllocationMeter.RoundCount * Bursts * Segments, datagrams);
         Assert.Equal(0, allocated);
         Assert.True(perSend >= 40, $"{perSend:F1} datagrams per send call");
         Assert.True(perReceive >= 20, $"{perReceive:F1} datagrams per receive call");
@@ -89,15 +89,15 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         var unreachable = NodeSet.Empty;
         for (var round = 0; round < 50; round++)
         {
-            first.Transmit(LinkA, NodeSet.Of(1).With(2), RandomBytes(100), 100);
-            first.Transmit(LinkA, NodeSet.Of(1).With(2), RandomBytes(100), 100); // this send gets the ICMP error that the first one caused
+            first.Transmit(LinkA, NodeSet.FromPosition(1).With(2), RandomBytes(100), 100);
+            first.Transmit(LinkA, NodeSet.FromPosition(1).With(2), RandomBytes(100), 100); // this send gets the ICMP error that the first one caused
             unreachable |= Poll(first, new RecordingHandler());
         }
 
         PollUntil(() => reader.Received.Count >= 100, () => Poll(second, reader));
-        Assert.Equal(NodeSet.Of(2), unreachable);
-        Assert.True(first.Counters[0].PortUnreachable > 0);
-        Assert.Equal(0, first.Counters[0].SendOtherError);
+        Assert.Equal(NodeSet.FromPosition(2), unreachable);
+        Assert.True(first.Counters[0].PortUnreachableErrors > 0);
+        Assert.Equal(0, first.Counters[0].SendOtherErrorDrops);
     }
 
     [Fact]
@@ -110,8 +110,8 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         unknownSender.SendTo(RandomBytes(10), pair.Peers[1].Links[0]);
         var received = pair.ReceiveAtSecond(1);
 
-        Assert.Equal(AddressBook.NoPeer, Assert.Single(received).Position);
-        Assert.Equal(1, pair.Second.Counters[0].UnknownSource);
+        Assert.Equal(PeerAddressBook.NoPeer, Assert.Single(received).Position);
+        Assert.Equal(1, pair.Second.Counters[0].UnknownSourceDatagrams);
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(7), 7);
 
         Assert.Equal(7, Assert.Single(pair.ReceiveAtSecond(1)).Payload.Length);
-        Assert.Equal(1, pair.First.Counters[0].SendTooLong);
+        Assert.Equal(1, pair.First.Counters[0].SendTooLongDrops);
     }
 
     [Fact]
@@ -132,11 +132,11 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         using var pair = new SocketPair("127.0.0.1");
         for (var i = 0; i < 20; i++) pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(100), 100);
 
-        pair.Second.Discard();
+        pair.Second.DiscardQueuedDatagrams();
         pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(5), 5);
 
         Assert.Equal(5, Assert.Single(pair.ReceiveAtSecond(1)).Payload.Length);
-        Assert.True(pair.Second.Counters[0].Discarded > 0);
+        Assert.True(pair.Second.Counters[0].DiscardedAfterStall > 0);
     }
 
     [Fact]
@@ -144,9 +144,9 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
     {
         using var pair = new SocketPair("127.0.0.1");
         pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(40 * 100), 100);
-        var reader = new RecordingHandler { AfterEach = pair.Second.Discard };
+        var reader = new RecordingHandler { AfterEachDatagram = pair.Second.DiscardQueuedDatagrams };
 
-        PollUntil(() => reader.Batches > 0, () => Poll(pair.Second, reader));
+        PollUntil(() => reader.BatchCount > 0, () => Poll(pair.Second, reader));
 
         Assert.Single(reader.Received);
     }
@@ -154,20 +154,20 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
     [Fact]
     public void Injected_packet_loss_drops_only_matching_datagrams_in_either_direction()
     {
-        var faults = new InjectedFaults(new NodeTable([new NodeId(1), new NodeId(2)]), seed: 7);
+        var faults = new PacketLossInjector(new NodeTable([new NodeId(1), new NodeId(2)]), seed: 7);
         using var pair = new SocketPair("127.0.0.1", faults);
 
-        faults.Set([new FaultRule(new NodeId(2), null, FaultDirection.Out, 0.5)]);
+        faults.SetRules([new FaultRule(new NodeId(2), null, FaultDirection.Out, 0.5)]);
         pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(400 * 10), 10);
-        var passed = 400 - (int)pair.First.Counters[0].FaultDropped;
+        var passed = 400 - (int)pair.First.Counters[0].FaultInjectionDrops;
         var received = pair.ReceiveAtSecond(passed);
-        faults.Set([new FaultRule(null, LinkA, FaultDirection.In, 1)]);
-        pair.Second.Transmit(LinkA, NodeSet.Of(0), RandomBytes(10), 10);
-        PollUntil(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new RecordingHandler { AfterEach = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
+        faults.SetRules([new FaultRule(null, LinkA, FaultDirection.In, 1)]);
+        pair.Second.Transmit(LinkA, NodeSet.FromPosition(0), RandomBytes(10), 10);
+        PollUntil(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new RecordingHandler { AfterEachDatagram = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
 
         Assert.InRange(passed, 150, 250);
         Assert.Equal(passed, received.Count);
-        Assert.Equal(400 - passed + 1, pair.First.Counters[0].FaultDropped);
+        Assert.Equal(400 - passed + 1, pair.First.Counters[0].FaultInjectionDrops);
     }
 
     [Fact]
@@ -230,11 +230,11 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
     internal static RingPeer[] CreatePeers(string address, int count, int links = 1) =>
         [.. Enumerable.Range(1, count).Select(node => new RingPeer(new NodeId((ushort)node),
-            [.. Enumerable.Range(0, links).Select(_ => FreePorts.Next(IPAddress.Parse(address)))]))];
+            [.. Enumerable.Range(0, links).Select(_ => FreePorts.AllocateEndpoint(IPAddress.Parse(address)))]))];
 
     private static RingHostOptions Options(RingPeer[] peers, int self) => new() { Peers = peers, Self = peers[self].Node };
 
-    private static DatagramIo Open(NodeTable nodes, RingPeer[] peers, int self, InjectedFaults? faults = null)
+    private static DatagramIo Open(NodeTable nodes, RingPeer[] peers, int self, PacketLossInjector? faults = null)
     {
         var io = new DatagramIo(nodes, Options(peers, self), faults);
         io.Open(new Instant(0), new RecordingHandler());
@@ -244,7 +244,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
     private static NodeSet Poll(DatagramIo io, RecordingHandler reader)
     {
         using var poll = new PollSet(8);
-        io.AddTo(poll);
+        io.AddSocketsToPollSet(poll);
         poll.Wait(1_000_000);
         return io.Receive(poll, reader);
     }
@@ -268,17 +268,17 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         public List<RingHostEvent> HostEvents { get; } = [];
 
-        public int Batches { get; private set; }
+        public int BatchCount { get; private set; }
 
-        public Action? AfterEach { get; init; }
+        public Action? AfterEachDatagram { get; init; }
 
         public void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram)
         {
             Received.Add(new Datagram(position, datagram.ToArray()));
-            AfterEach?.Invoke();
+            AfterEachDatagram?.Invoke();
         }
 
-        public void OnBatchEnd() => Batches++;
+        public void OnBatchEnd() => BatchCount++;
 
         public void OnHostEvent(RingHostEvent hostEvent) => HostEvents.Add(hostEvent);
     }
@@ -303,7 +303,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         private readonly PollSet _poll = new(8);
         private readonly CountingHandler _counter = new();
 
-        public SocketPair(string address, InjectedFaults? faults = null)
+        public SocketPair(string address, PacketLossInjector? faults = null)
         {
             Peers = CreatePeers(address, 2);
             var nodes = new NodeTable(Peers.Select(peer => peer.Node));
@@ -317,7 +317,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         public DatagramIo Second { get; }
 
-        public NodeSet ToSecond { get; } = NodeSet.Of(1);
+        public NodeSet ToSecond { get; } = NodeSet.FromPosition(1);
 
         public List<Datagram> ReceiveAtSecond(int count)
         {
@@ -332,7 +332,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
             while (_counter.Count < count)
             {
                 _poll.Clear();
-                Second.AddTo(_poll);
+                Second.AddSocketsToPollSet(_poll);
                 _poll.Wait(1_000_000_000);
                 Second.Receive(_poll, _counter);
             }

@@ -17,20 +17,20 @@ public sealed class RingSocketsTests
     {
         using var five = new TestEndpoint(5, [Peer(5, one), Peer(7, other)]);
         using var seven = new TestEndpoint(7, five.Peers);
-        five.Sockets.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.Of(1), () => five.PollOnce(seven));
+        five.Sockets.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.FromPosition(1), () => five.PollOnce(seven));
         seven.PollOnce();   // accept the incoming connection
 
         RingPeer[] more = [Peer(3, one), five.Peers[0], five.Peers[1], Peer(9, other)];
         five.Reconfigure(more);
         seven.Reconfigure(more);
         for (var iteration = 0; iteration < 5; iteration++) Assert.Equal(NodeSet.Empty, five.PollOnce(seven));
-        five.Sockets.Transmit(LinkA, NodeSet.Of(2), [1, 2, 3], 3);
-        seven.Sockets.Transmit(LinkA, NodeSet.Of(1), [4], 1);
-        DatagramIoTests.PollUntil(() => five.Received.Count + seven.Received.Count == 2, () => five.PollOnce(seven));
+        five.Sockets.Transmit(LinkA, NodeSet.FromPosition(2), [1, 2, 3], 3);
+        seven.Sockets.Transmit(LinkA, NodeSet.FromPosition(1), [4], 1);
+        DatagramIoTests.PollUntil(() => five.SenderPositions.Count + seven.SenderPositions.Count == 2, () => five.PollOnce(seven));
 
-        Assert.Equal(NodeSet.Of(2), five.Sockets.EstablishedTripwires);
-        Assert.Equal((2, 1), (Assert.Single(five.Received), Assert.Single(seven.Received)));
+        Assert.Equal(NodeSet.FromPosition(2), five.Sockets.EstablishedTripwires);
+        Assert.Equal((2, 1), (Assert.Single(five.SenderPositions), Assert.Single(seven.SenderPositions)));
     }
 
     [Fact]
@@ -38,35 +38,35 @@ public sealed class RingSocketsTests
     {
         using var five = new TestEndpoint(5, [Peer(5, "127.0.0.1"), Peer(7, "127.0.0.2"), Peer(8, "127.0.0.3")]);
         using var seven = new TestEndpoint(7, five.Peers);
-        five.Sockets.SetNeighbours(default, NodeSet.Of(1));
-        seven.Sockets.SetNeighbours(default, NodeSet.Of(0));
-        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.Of(1) && seven.Sockets.EstablishedTripwires == NodeSet.Of(0), () => five.PollOnce(seven));
+        five.Sockets.SetNeighbours(default, NodeSet.FromPosition(1));
+        seven.Sockets.SetNeighbours(default, NodeSet.FromPosition(0));
+        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.FromPosition(1) && seven.Sockets.EstablishedTripwires == NodeSet.FromPosition(0), () => five.PollOnce(seven));
 
         five.Reconfigure([five.Peers[0], five.Peers[2]]);
-        seven.Sockets.Transmit(LinkA, NodeSet.Of(0), [4], 1);
+        seven.Sockets.Transmit(LinkA, NodeSet.FromPosition(0), [4], 1);
         var closed = NodeSet.Empty;
-        DatagramIoTests.PollUntil(() => !closed.IsEmpty && five.Received.Count == 1, () =>
+        DatagramIoTests.PollUntil(() => !closed.IsEmpty && five.SenderPositions.Count == 1, () =>
         {
             five.PollOnce();
             closed |= seven.PollOnce();
         });
 
-        Assert.Equal(NodeSet.Of(0), closed);
+        Assert.Equal(NodeSet.FromPosition(0), closed);
         Assert.Equal(NodeSet.Empty, five.Sockets.EstablishedTripwires);
         Assert.Equal(Instant.Never, five.Sockets.NextDeadline);
-        Assert.Equal(AddressBook.NoPeer, Assert.Single(five.Received));
+        Assert.Equal(PeerAddressBook.NoPeer, Assert.Single(five.SenderPositions));
     }
 
     [Fact]
     public void Single_node_can_be_reconfigured_to_the_maximum_cluster_size()
     {
         using var five = new TestEndpoint(5, [Peer(5, "127.0.0.1")]);
-        RingPeer[] all = [.. Enumerable.Range(5, NodeTable.Max).Select(id => id == 5 ? five.Peers[0] : Peer(id, "127.0.0.2"))];
+        RingPeer[] all = [.. Enumerable.Range(5, NodeTable.NodesMax).Select(id => id == 5 ? five.Peers[0] : Peer(id, "127.0.0.2"))];
         using var seven = new TestEndpoint(7, all);
 
         five.Reconfigure(all);
-        five.Sockets.SetNeighbours(default, NodeSet.Of(2));
-        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.Of(2), () => five.PollOnce(seven));
+        five.Sockets.SetNeighbours(default, NodeSet.FromPosition(2));
+        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.FromPosition(2), () => five.PollOnce(seven));
     }
 
     [Fact]
@@ -76,16 +76,16 @@ public sealed class RingSocketsTests
         using var seven = new TestEndpoint(7, five.Peers);
 
         five.Reconfigure([Peer(5, "127.0.0.4"), five.Peers[1]]);
-        five.Sockets.SetNeighbours(default, NodeSet.Of(1));
+        five.Sockets.SetNeighbours(default, NodeSet.FromPosition(1));
 
-        DatagramIoTests.PollUntil(() => seven.Sockets.EstablishedTripwires == NodeSet.Of(0), () => five.PollOnce(seven));   // node 7 identifies node 5 by the connection's source address
+        DatagramIoTests.PollUntil(() => seven.Sockets.EstablishedTripwires == NodeSet.FromPosition(0), () => five.PollOnce(seven));   // node 7 identifies node 5 by the connection's source address
     }
 
     [Fact]
     public void Injected_faults_stay_with_their_node_across_reconfigurations()
     {
-        var faults = new InjectedFaults(new NodeTable([new NodeId(5), new NodeId(7)]), seed: 1);
-        faults.Set([new FaultRule(new NodeId(7), null, FaultDirection.Out, 1)]);
+        var faults = new PacketLossInjector(new NodeTable([new NodeId(5), new NodeId(7)]), seed: 1);
+        faults.SetRules([new FaultRule(new NodeId(7), null, FaultDirection.Out, 1)]);
 
         faults.Reconfigure(new NodeTable([new NodeId(3), new NodeId(5), new NodeId(7)]));
         Assert.Equal([false, false, true], Enumerable.Range(0, 3).Select(position => faults.ShouldDrop(LinkA, position, FaultDirection.Out)));
@@ -95,7 +95,7 @@ public sealed class RingSocketsTests
         Assert.True(faults.ShouldDrop(LinkA, 1, FaultDirection.Out));
     }
 
-    private static RingPeer Peer(int id, string address) => new(new NodeId((ushort)id), [FreePorts.Next(IPAddress.Parse(address))]);
+    private static RingPeer Peer(int id, string address) => new(new NodeId((ushort)id), [FreePorts.AllocateEndpoint(IPAddress.Parse(address))]);
 
     private sealed class TestEndpoint : IDatagramHandler, IDisposable
     {
@@ -111,7 +111,7 @@ public sealed class RingSocketsTests
         public RingSockets Sockets { get; }
 
         /// <summary>The sender's position in the node table, for each datagram received.</summary>
-        public List<int> Received { get; } = [];
+        public List<int> SenderPositions { get; } = [];
 
         public void Reconfigure(RingPeer[] peers) => Sockets.Reconfigure(default, new NodeTable(peers.Select(peer => peer.Node)), peers);
 
@@ -126,7 +126,7 @@ public sealed class RingSocketsTests
 
         public NodeSet PollOnce(TestEndpoint other) => PollOnce() | other.PollOnce();
 
-        public void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram) => Received.Add(position);
+        public void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram) => SenderPositions.Add(position);
 
         public void OnBatchEnd()
         {

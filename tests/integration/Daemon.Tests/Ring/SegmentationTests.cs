@@ -19,10 +19,10 @@ public sealed partial class SegmentationTests
         {
             using var pair = new SocketPair();
 
-            pair.First.Transmit(new LinkId(0), NodeSet.Of(1), new byte[(3 * 2000) + 500], 2000);
+            pair.First.Transmit(new LinkId(0), NodeSet.FromPosition(1), new byte[(3 * 2000) + 500], 2000);
 
             Assert.Equal([500], pair.ReceiveLengthsAtSecond(1));
-            Assert.Equal(3, pair.First.Counters[0].SendTooLong);
+            Assert.Equal(3, pair.First.Counters[0].SendTooLongDrops);
             Assert.Equal(1, pair.First.Counters[0].DatagramsSent);
         });
     }
@@ -33,10 +33,10 @@ public sealed partial class SegmentationTests
         RunInNetworkNamespace(mtu: 1500, () =>
         {
             using var pair = new SocketPair();
-            pair.First.Transmit(new LinkId(0), NodeSet.Of(1), new byte[2 * 2000], 2000);
+            pair.First.Transmit(new LinkId(0), NodeSet.FromPosition(1), new byte[2 * 2000], 2000);
             var calls = pair.First.Counters[0].SendCalls;
 
-            pair.First.Transmit(new LinkId(0), NodeSet.Of(1), new byte[20 * 1400], 1400);
+            pair.First.Transmit(new LinkId(0), NodeSet.FromPosition(1), new byte[20 * 1400], 1400);
 
             Assert.Equal(Enumerable.Repeat(1400, 20), pair.ReceiveLengthsAtSecond(20));
             Assert.Equal(1, pair.First.Counters[0].SendCalls - calls);
@@ -50,10 +50,10 @@ public sealed partial class SegmentationTests
         {
             using var pair = new SocketPair(extra: new IPEndPoint(IPAddress.Parse("203.0.113.1"), 5405));
 
-            pair.First.Transmit(new LinkId(0), NodeSet.Of(1).With(2), new byte[10 * 100], 100);
+            pair.First.Transmit(new LinkId(0), NodeSet.FromPosition(1).With(2), new byte[10 * 100], 100);
 
             Assert.Equal(10, pair.ReceiveLengthsAtSecond(10).Count);
-            Assert.Equal(10, pair.First.Counters[0].SendUnreachable);
+            Assert.Equal(10, pair.First.Counters[0].SendUnreachableDrops);
             Assert.Equal(10, pair.First.Counters[0].DatagramsSent);
         });
     }
@@ -109,7 +109,7 @@ public sealed partial class SegmentationTests
             DatagramIoTests.PollUntil(() => _lengths.Count >= count, () =>
             {
                 poll.Clear();
-                _second.AddTo(poll);
+                _second.AddSocketsToPollSet(poll);
                 poll.Wait(1_000_000);
                 _second.Receive(poll, this);
             });

@@ -18,15 +18,15 @@ public sealed class TripwireTests
     {
         using var one = new TestEndpoint(first, second, self: 0);
         var two = new TestEndpoint(first, second, self: 1, one);
-        one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => one.Wires.Established == NodeSet.Of(1), () => one.PollOnce(two));
+        one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => one.Wires.ConnectedNodes == NodeSet.FromPosition(1), () => one.PollOnce(two));
 
         two.Dispose();
         var broken = NodeSet.Empty;
         DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = one.PollOnce());
 
-        Assert.Equal(NodeSet.Of(1), broken);
-        Assert.Equal(NodeSet.Empty, one.Wires.Established);
+        Assert.Equal(NodeSet.FromPosition(1), broken);
+        Assert.Equal(NodeSet.Empty, one.Wires.ConnectedNodes);
     }
 
     [Fact]
@@ -34,14 +34,14 @@ public sealed class TripwireTests
     {
         var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
         using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
-        one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => two.Wires.Established == NodeSet.Of(0), () => two.PollOnce(one));
+        one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => two.Wires.ConnectedNodes == NodeSet.FromPosition(0), () => two.PollOnce(one));
 
         one.Dispose();
         var broken = NodeSet.Empty;
         DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = two.PollOnce());
 
-        Assert.Equal(NodeSet.Of(0), broken);
+        Assert.Equal(NodeSet.FromPosition(0), broken);
     }
 
     [Fact]
@@ -49,8 +49,8 @@ public sealed class TripwireTests
     {
         using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
         var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
-        one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () => one.PollOnce(two));
+        one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty, () => one.PollOnce(two));
         two.Dispose();
         var broken = NodeSet.Empty;
         DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = one.PollOnce());
@@ -58,7 +58,7 @@ public sealed class TripwireTests
         Assert.Equal(one.Now + RetryInterval, one.Wires.NextDeadline);
         using var again = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
         one.Now += RetryInterval;
-        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () => one.PollOnce(again));
+        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty, () => one.PollOnce(again));
     }
 
     [Fact]
@@ -66,13 +66,13 @@ public sealed class TripwireTests
     {
         using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
         using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
-        one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => !two.Wires.Established.IsEmpty, () => two.PollOnce(one));
+        one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => !two.Wires.ConnectedNodes.IsEmpty, () => two.PollOnce(one));
 
         one.Wires.SetNeighbours(default, NodeSet.Empty);
         for (var iteration = 0; iteration < 20; iteration++) Assert.Equal(NodeSet.Empty, one.PollOnce(two) | two.PollOnce());
 
-        Assert.Equal(NodeSet.Of(0), two.Wires.Established);
+        Assert.Equal(NodeSet.FromPosition(0), two.Wires.ConnectedNodes);
         Assert.Equal(Instant.Never, one.Wires.NextDeadline);
     }
 
@@ -81,8 +81,8 @@ public sealed class TripwireTests
     {
         using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
         using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
-        one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty && !two.Wires.Established.IsEmpty, () => two.PollOnce(one));
+        one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty && !two.Wires.ConnectedNodes.IsEmpty, () => two.PollOnce(one));
 
         Assert.Equal((false, false), (one.IsReady(), two.IsReady()));
     }
@@ -96,9 +96,9 @@ public sealed class TripwireTests
         Assert.Equal(0, unknownPeer.Receive(new byte[1]));
 
         using var sendingPeer = Connect(IPAddress.Parse("127.0.0.2"), one.Peers[0].Links[0]);
-        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () => one.PollOnce());
+        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty, () => one.PollOnce());
         sendingPeer.Send([1]);
-        DatagramIoTests.PollUntil(() => one.Wires.Established.IsEmpty, () => one.PollOnce());
+        DatagramIoTests.PollUntil(() => one.Wires.ConnectedNodes.IsEmpty, () => one.PollOnce());
     }
 
     [Fact]
@@ -110,14 +110,14 @@ public sealed class TripwireTests
         listener.Bind(peers[1].Links[1]); // the peer listens on link B but not on link A
         listener.Listen();
 
-        one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () =>
+        one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
+        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty, () =>
         {
             one.PollOnce();
             one.Now += RetryInterval;
         });
 
-        Assert.Equal(NodeSet.Of(1), one.Wires.Established);
+        Assert.Equal(NodeSet.FromPosition(1), one.Wires.ConnectedNodes);
     }
 
     private static Socket Connect(IPAddress from, IPEndPoint to)
@@ -130,7 +130,7 @@ public sealed class TripwireTests
 
     private sealed class TestEndpoint : IDatagramHandler, IDisposable
     {
-        private readonly AddressBook[] _addressBooks;
+        private readonly PeerAddressBook[] _addressBooks;
         private readonly PollSet _poll = new(1);
         private bool _isDisposed;
 
@@ -143,7 +143,7 @@ public sealed class TripwireTests
         {
             Peers = peers;
             var nodes = new NodeTable(peers.Select(peer => peer.Node));
-            _addressBooks = [.. peers[0].Links.Select((_, link) => new AddressBook(nodes, peers, new LinkId((byte)link)))];
+            _addressBooks = [.. peers[0].Links.Select((_, link) => new PeerAddressBook(nodes, peers, new LinkId((byte)link)))];
             Wires = new Tripwires(_addressBooks, self, peers.Length, RetryInterval, TimeSpan.FromSeconds(1));
             Wires.Listen(default, this);
         }
@@ -160,7 +160,7 @@ public sealed class TripwireTests
             _poll.Clear();
             var pollIndex = _poll.Add(Wires.Descriptor, Libc.PollIn);
             _poll.Wait(1_000_000);
-            return _poll.GetReadyEvents(pollIndex) != 0 ? Wires.CollectClosed(Now) : NodeSet.Empty;
+            return _poll.GetReadyEvents(pollIndex) != 0 ? Wires.CollectDisconnectedNodes(Now) : NodeSet.Empty;
         }
 
         /// <summary>Returns whether the descriptor is readable, which would wake the ring loop immediately.</summary>

@@ -8,18 +8,18 @@ namespace Membership.Daemon.Tests.State;
 /// <summary>Tests that ring sequence numbers are never reused, however the state files are damaged.</summary>
 public sealed class StateDirectoryTests
 {
-    private const ulong SafetyMargin = StateDirectory.SafetySequences;
+    private const ulong SafetyMargin = StateDirectory.SequencesSkippedOnLostCopy;
 
     [Fact]
     public void First_start_begins_at_sequence_zero_if_the_clock_is_implausible()
     {
-        using var temporary = new TemporaryState();
+        using var temporary = new TemporaryStateDirectory();
 
         using var state = temporary.Open();
 
         Assert.Equal(0UL, state.RingSequence);
-        Assert.Null(state.Warning);
-        Assert.True(StateDirectory.ReservationFile.TryDecode(File.ReadAllBytes(temporary.File("ring.0")), out _, out var written));
+        Assert.Null(state.LoadWarning);
+        Assert.True(StateDirectory.ReservationFileFormat.TryDecode(File.ReadAllBytes(temporary.GetFilePath("ring.0")), out _, out var written));
         Assert.Equal(0UL, written.UpTo);
     }
 
@@ -30,7 +30,7 @@ public sealed class StateDirectoryTests
     [InlineData(2089, 0)]
     public void New_directory_seeds_the_sequence_from_the_clock_so_fencing_tokens_rise_after_state_loss(int year, ulong sequence)
     {
-        using var temporary = new TemporaryState();
+        using var temporary = new TemporaryStateDirectory();
 
         using var state = temporary.Open(year: year);
 
@@ -40,53 +40,53 @@ public sealed class StateDirectoryTests
     [Fact]
     public void Unused_sequence_numbers_are_released_on_clean_shutdown()
     {
-        using var temporary = new TemporaryState();
+        using var temporary = new TemporaryStateDirectory();
         using (var state = temporary.Open())
         {
             state.Request(5000, new RecordingReservationSink());
             state.ReleaseUnusedSequences(4008);
         }
 
-        Assert.Equal(4008UL, temporary.SequenceAfterStart());
+        Assert.Equal(4008UL, temporary.GetRingSequenceAfterRestart());
     }
 
     [Fact]
     public void Starts_that_form_no_ring_consume_no_sequence_numbers()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
 
-        for (var start = 0; start < 3; start++) Assert.Equal(5000UL, temporary.SequenceAfterStart());
+        for (var start = 0; start < 3; start++) Assert.Equal(5000UL, temporary.GetRingSequenceAfterRestart());
     }
 
     [Fact]
     public void Restart_continues_after_the_highest_reserved_sequence_number()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(1_000_000);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(1_000_000);
 
         using var state = temporary.Open();
 
         Assert.Equal(1_000_000UL, state.RingSequence);
-        Assert.Null(state.Warning);
+        Assert.Null(state.LoadWarning);
     }
 
     [Fact]
     public void Lower_reservation_is_confirmed_without_lowering_the_stored_sequence()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
 
-        temporary.Reserve(4000);
+        temporary.ReserveRingSequences(4000);
 
-        Assert.Equal(5000UL, temporary.SequenceAfterStart());
+        Assert.Equal(5000UL, temporary.GetRingSequenceAfterRestart());
     }
 
     [Fact]
     public void State_directory_and_files_are_accessible_only_to_the_owner()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
 
         var file = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         Assert.Equal(file | UnixFileMode.UserExecute, File.GetUnixFileMode(temporary.Path));
@@ -97,12 +97,12 @@ public sealed class StateDirectoryTests
     [Fact]
     public void Second_daemon_on_the_same_directory_is_rejected_with_the_owners_process_id()
     {
-        using var temporary = new TemporaryState();
+        using var temporary = new TemporaryStateDirectory();
         using var first = temporary.Open();
 
-        var refused = Assert.Throws<StateException>(() => temporary.Open());
+        var refused = Assert.Throws<StateDirectoryException>(() => temporary.Open());
 
-        Assert.Equal(ExitCode.BadState, refused.ExitCode);
+        Assert.Equal(ExitCode.BadStateDirectory, refused.ExitCode);
         Assert.Contains(string.Create(CultureInfo.InvariantCulture, $"process {Environment.ProcessId}"), refused.Message, StringComparison.Ordinal);
         first.Dispose();
         using var second = temporary.Open();
@@ -111,22 +111,22 @@ public sealed class StateDirectoryTests
     [Fact]
     public void World_writable_state_directory_is_rejected()
     {
-        using var temporary = new TemporaryState();
+        using var temporary = new TemporaryStateDirectory();
         Directory.CreateDirectory(temporary.Path);
         File.SetUnixFileMode(temporary.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.OtherWrite);
 
-        Assert.Equal(ExitCode.BadState, Assert.Throws<StateException>(() => temporary.Open()).ExitCode);
+        Assert.Equal(ExitCode.BadStateDirectory, Assert.Throws<StateDirectoryException>(() => temporary.Open()).ExitCode);
     }
 
     [Fact]
     public void A_symbolic_link_in_place_of_a_file_is_not_followed()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
-        File.Move(temporary.File("ring.0"), temporary.File("elsewhere"));
-        File.CreateSymbolicLink(temporary.File("ring.0"), temporary.File("elsewhere"));
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
+        File.Move(temporary.GetFilePath("ring.0"), temporary.GetFilePath("elsewhere"));
+        File.CreateSymbolicLink(temporary.GetFilePath("ring.0"), temporary.GetFilePath("elsewhere"));
 
-        var refused = Assert.Throws<StateException>(() => temporary.Open());
+        var refused = Assert.Throws<StateDirectoryException>(() => temporary.Open());
 
         Assert.Equal(ExitCode.InputOutput, refused.ExitCode);
         Assert.Contains("ring.0", refused.Message, StringComparison.Ordinal);
@@ -147,10 +147,10 @@ public sealed class StateDirectoryTests
     [Fact]
     public void Reservation_file_with_any_flipped_bit_is_rejected()
     {
-        var intact = StateDirectory.ReservationFile.Encode(1, new Reservation(5000));
+        var intact = StateDirectory.ReservationFileFormat.Encode(1, new RingSequenceReservation(5000));
 
-        Assert.True(StateDirectory.ReservationFile.TryDecode(intact, out _, out _));
-        Assert.All(Enumerable.Range(0, intact.Length * 8), bit => Assert.False(StateDirectory.ReservationFile.TryDecode(Flipped(intact, bit), out _, out _)));
+        Assert.True(StateDirectory.ReservationFileFormat.TryDecode(intact, out _, out _));
+        Assert.All(Enumerable.Range(0, intact.Length * 8), bit => Assert.False(StateDirectory.ReservationFileFormat.TryDecode(Flipped(intact, bit), out _, out _)));
     }
 
     [Theory]
@@ -162,37 +162,37 @@ public sealed class StateDirectoryTests
     [Fact]
     public void Startup_fails_with_both_files_damaged_until_a_new_identity_is_accepted()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
-        File.WriteAllBytes(temporary.File("ring.0"), []);
-        File.WriteAllBytes(temporary.File("ring.1"), new byte[56]);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
+        File.WriteAllBytes(temporary.GetFilePath("ring.0"), []);
+        File.WriteAllBytes(temporary.GetFilePath("ring.1"), new byte[56]);
 
-        var refused = Assert.Throws<StateException>(() => temporary.Open());
+        var refused = Assert.Throws<StateDirectoryException>(() => temporary.Open());
         using var state = temporary.Open(acceptNewIdentity: true);
 
-        Assert.Equal(ExitCode.BadState, refused.ExitCode);
+        Assert.Equal(ExitCode.BadStateDirectory, refused.ExitCode);
         Assert.Contains("--accept-new-identity", refused.Message, StringComparison.Ordinal);
         Assert.Equal(0UL, state.RingSequence);
-        Assert.NotNull(state.Warning);
-        Assert.True(File.Exists(temporary.File("ring.1.unreadable")));
+        Assert.NotNull(state.LoadWarning);
+        Assert.True(File.Exists(temporary.GetFilePath("ring.1.unreadable")));
     }
 
     [Fact]
     public void Startup_fails_with_one_file_damaged_and_the_other_missing()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
-        File.WriteAllBytes(temporary.File("ring.0"), []);
-        File.Delete(temporary.File("ring.1"));
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
+        File.WriteAllBytes(temporary.GetFilePath("ring.0"), []);
+        File.Delete(temporary.GetFilePath("ring.1"));
 
-        Assert.Equal(ExitCode.BadState, Assert.Throws<StateException>(() => temporary.Open()).ExitCode);
+        Assert.Equal(ExitCode.BadStateDirectory, Assert.Throws<StateDirectoryException>(() => temporary.Open()).ExitCode);
     }
 
     [Fact]
     public void Accepting_a_new_identity_has_no_effect_if_the_state_is_readable()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
 
         using var state = temporary.Open(acceptNewIdentity: true);
 
@@ -202,11 +202,11 @@ public sealed class StateDirectoryTests
     [Fact]
     public void A_write_torn_at_any_byte_of_either_file_leaves_the_old_or_the_new_number()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
-        var old = (Zero: File.ReadAllBytes(temporary.File("ring.0")), One: File.ReadAllBytes(temporary.File("ring.1")));
-        temporary.Reserve(9_000_000);
-        var next = (Zero: File.ReadAllBytes(temporary.File("ring.0")), One: File.ReadAllBytes(temporary.File("ring.1")));
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
+        var old = (Zero: File.ReadAllBytes(temporary.GetFilePath("ring.0")), One: File.ReadAllBytes(temporary.GetFilePath("ring.1")));
+        temporary.ReserveRingSequences(9_000_000);
+        var next = (Zero: File.ReadAllBytes(temporary.GetFilePath("ring.0")), One: File.ReadAllBytes(temporary.GetFilePath("ring.1")));
 
         for (var torn = 0; torn <= next.One.Length; torn++)
         {
@@ -217,27 +217,27 @@ public sealed class StateDirectoryTests
 
         ulong SequenceAfterCrash(byte[] one, byte[] zero)
         {
-            File.WriteAllBytes(temporary.File("ring.0"), zero);
-            File.WriteAllBytes(temporary.File("ring.1"), one);
-            return temporary.SequenceAfterStart();
+            File.WriteAllBytes(temporary.GetFilePath("ring.0"), zero);
+            File.WriteAllBytes(temporary.GetFilePath("ring.1"), one);
+            return temporary.GetRingSequenceAfterRestart();
         }
     }
 
     [Fact]
     public void Partial_temporary_file_left_by_a_crash_is_ignored_and_removed()
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
-        File.WriteAllBytes(temporary.File("ring.new"), [1, 2, 3]);
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
+        File.WriteAllBytes(temporary.GetFilePath("ring.new"), [1, 2, 3]);
 
-        Assert.Equal(5000UL, temporary.SequenceAfterStart());
-        Assert.False(File.Exists(temporary.File("ring.new")));
+        Assert.Equal(5000UL, temporary.GetRingSequenceAfterRestart());
+        Assert.False(File.Exists(temporary.GetFilePath("ring.new")));
     }
 
     [RootFact("mounts a file system")]
     public void A_full_disk_fails_the_request_with_path_and_errno_and_keeps_the_old_number()
     {
-        using var temporary = new TemporaryState();
+        using var temporary = new TemporaryStateDirectory();
         Directory.CreateDirectory(temporary.Path);
         Run("mount", "-t", "tmpfs", "-o", "size=64k,mode=700", "tmpfs", temporary.Path);
         try
@@ -245,15 +245,15 @@ public sealed class StateDirectoryTests
             var sink = new RecordingReservationSink();
             using (var state = temporary.Open())
             {
-                FillFileSystem(temporary.File("filler"));
+                FillFileSystem(temporary.GetFilePath("filler"));
                 state.Request(9000, sink);
             }
 
-            File.Delete(temporary.File("filler"));
+            File.Delete(temporary.GetFilePath("filler"));
             Assert.Null(sink.Reserved);
             Assert.Contains("No space left on device (errno 28)", sink.Failure, StringComparison.Ordinal);
             Assert.Contains(temporary.Path, sink.Failure, StringComparison.Ordinal);
-            Assert.Equal(0UL, temporary.SequenceAfterStart());
+            Assert.Equal(0UL, temporary.GetRingSequenceAfterRestart());
         }
         finally
         {
@@ -263,22 +263,22 @@ public sealed class StateDirectoryTests
 
     private static void AssertRecoveryFromOneDamagedFile(string name, Func<byte[], IEnumerable<byte[]>> damages)
     {
-        using var temporary = new TemporaryState();
-        temporary.Reserve(5000);
-        var (zero, one) = (File.ReadAllBytes(temporary.File("ring.0")), File.ReadAllBytes(temporary.File("ring.1")));
-        foreach (var damaged in damages(File.ReadAllBytes(temporary.File(name))))
+        using var temporary = new TemporaryStateDirectory();
+        temporary.ReserveRingSequences(5000);
+        var (zero, one) = (File.ReadAllBytes(temporary.GetFilePath("ring.0")), File.ReadAllBytes(temporary.GetFilePath("ring.1")));
+        foreach (var damaged in damages(File.ReadAllBytes(temporary.GetFilePath(name))))
         {
-            File.WriteAllBytes(temporary.File("ring.0"), zero);
-            File.WriteAllBytes(temporary.File("ring.1"), one);
-            File.WriteAllBytes(temporary.File(name), damaged);
+            File.WriteAllBytes(temporary.GetFilePath("ring.0"), zero);
+            File.WriteAllBytes(temporary.GetFilePath("ring.1"), one);
+            File.WriteAllBytes(temporary.GetFilePath(name), damaged);
 
             using (var state = temporary.Open())
             {
                 Assert.Equal(5000 + SafetyMargin, state.RingSequence);
-                Assert.Contains(name, state.Warning, StringComparison.Ordinal);
+                Assert.Contains(name, state.LoadWarning, StringComparison.Ordinal);
             }
 
-            Assert.Equal(5000 + SafetyMargin, temporary.SequenceAfterStart()); // the previous start repaired both files
+            Assert.Equal(5000 + SafetyMargin, temporary.GetRingSequenceAfterRestart()); // the previous start repaired both files
         }
     }
 

@@ -15,13 +15,13 @@ public sealed class FastPathConnectionTests
         var lengths = new FastPathRequestFormat<string>(static (in ReadOnlySequence<byte> bytes) => $"{bytes.Length} bytes", static _ => true);
         using var fastPath = new FastPathConnection<string>(client, 1 << 20, lengths);
         var last = CreateFrame(FastPathOffer.RingThreadIoBytesMax - 1);
-        client.Feed([.. CreateFrame(33_000), .. CreateFrame(1), .. last[..3]]);   // the first request enlarges the receive buffer
-        for (var request = 0; request < 2; request++) Assert.True(await fastPath.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        client.SupplyBytes([.. CreateFrame(33_000), .. CreateFrame(1), .. last[..3]]);   // the first request enlarges the receive buffer
+        for (var request = 0; request < 2; request++) Assert.True(await fastPath.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         var next = fastPath.MoveNext(CancellationToken.None);
 
-        client.Feed(last[3..]);
+        client.SupplyBytes(last[3..]);
 
-        Assert.True(await next.WaitAsync(TestDaemons.Limit));
+        Assert.True(await next.WaitAsync(InProcessCluster.WaitTimeout));
         Assert.Equal("16383 bytes", fastPath.Current);
     }
 
@@ -39,7 +39,7 @@ public sealed class FastPathConnectionTests
         private IRingClient? _waiting;
 
         /// <summary>Makes bytes available to read. All earlier bytes must have been received already.</summary>
-        public void Feed(byte[] bytes)
+        public void SupplyBytes(byte[] bytes)
         {
             Assert.True(_unread.IsEmpty);
             _unread = bytes;

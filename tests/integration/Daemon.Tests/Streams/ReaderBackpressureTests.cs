@@ -20,7 +20,7 @@ public sealed class ReaderBackpressureTests
     [Fact]
     public void No_backpressure_while_readers_lag_less_than_the_threshold()
     {
-        using var registration = _log.Backpressure.Add(_log.ReadFromNow());
+        using var registration = _log.Backpressure.TrackReader(_log.CreateReaderFromNow());
 
         for (var written = 1200; written < RingBytes * ReaderBackpressure.ThrottleThreshold; written += 1200) Assert.Equal(0.0, AppendAndGetPressure(1000));
     }
@@ -28,7 +28,7 @@ public sealed class ReaderBackpressureTests
     [Fact]
     public void Backpressure_grows_with_the_unread_backlog_up_to_a_maximum()
     {
-        using var registration = _log.Backpressure.Add(_log.ReadFromNow());
+        using var registration = _log.Backpressure.TrackReader(_log.CreateReaderFromNow());
         List<double> pressures = [];
         for (var written = 0; written < RingBytes * 15 / 10; written += 1024) pressures.Add(AppendAndGetPressure(1000));
 
@@ -41,7 +41,7 @@ public sealed class ReaderBackpressureTests
     [Fact]
     public void Stalled_reader_causes_backpressure_only_until_the_progress_timeout()
     {
-        using var registration = _log.Backpressure.Add(_log.ReadFromNow());
+        using var registration = _log.Backpressure.TrackReader(_log.CreateReaderFromNow());
         AppendAndGetPressure(16_000, times: 12);
         Assert.NotEqual(0.0, AppendAndGetPressure(1000));
 
@@ -54,13 +54,13 @@ public sealed class ReaderBackpressureTests
     [Fact]
     public void Slow_reader_causes_backpressure_as_long_as_it_makes_progress()
     {
-        var reader = _log.ReadFromNow();
-        using var registration = _log.Backpressure.Add(reader);
+        var reader = _log.CreateReaderFromNow();
+        using var registration = _log.Backpressure.TrackReader(reader);
         AppendAndGetPressure(8000, times: 18);
         for (var round = 0; round < 40; round++)
         {
             _now += ReaderBackpressure.ProgressTimeout / 2;
-            for (var read = 0; read < 4; read++) Assert.Equal(ReadResult.Event, reader.ReadNext(out _, out _));
+            for (var read = 0; read < 4; read++) Assert.Equal(LogReadResult.Event, reader.ReadNext(out _, out _));
 
             Assert.NotEqual(0.0, AppendAndGetPressure(8000, times: 4));
         }
@@ -69,13 +69,13 @@ public sealed class ReaderBackpressureTests
     [Fact]
     public void Large_payloads_stored_outside_the_buffer_count_towards_backpressure()
     {
-        var reader = _log.ReadFromNow();
-        using var registration = _log.Backpressure.Add(reader);
-        var countAtThreshold = (int)(DeliveryLog.LargeBytesMax * ReaderBackpressure.ThrottleThreshold / LargeBytes);
+        var reader = _log.CreateReaderFromNow();
+        using var registration = _log.Backpressure.TrackReader(reader);
+        var countAtThreshold = (int)(DeliveryLog.LargePayloadTotalBytesMax * ReaderBackpressure.ThrottleThreshold / LargeBytes);
         for (var large = 0; large < countAtThreshold - 1; large++) Assert.Equal(0.0, AppendAndGetPressure(LargeBytes));
         Assert.NotEqual(0.0, AppendAndGetPressure(LargeBytes, times: 3));
 
-        while (reader.ReadNext(out _, out _) == ReadResult.Event)
+        while (reader.ReadNext(out _, out _) == LogReadResult.Event)
         {
         }
 
@@ -85,8 +85,8 @@ public sealed class ReaderBackpressureTests
     [Fact]
     public void Removed_reader_causes_no_backpressure()
     {
-        var registration = _log.Backpressure.Add(_log.ReadFromNow());
-        using var other = _log.Backpressure.Add(_log.ReadFromNow());
+        var registration = _log.Backpressure.TrackReader(_log.CreateReaderFromNow());
+        using var other = _log.Backpressure.TrackReader(_log.CreateReaderFromNow());
         AppendAndGetPressure(16_000, times: 12);
         Assert.NotEqual(0.0, AppendAndGetPressure(1000));
         other.Dispose();
@@ -103,6 +103,6 @@ public sealed class ReaderBackpressureTests
         for (var i = 0; i < times; i++)
             _log.Append(new Delivery(Ring, new Seq(++_counter), 0, new NodeId(1), 7, _counter, DeliveryLevel.Agreed, 0), payload, 0);
         _log.Publish();
-        return _log.Backpressure.ComputePressure(_now);
+        return _log.Backpressure.ComputePauseFraction(_now);
     }
 }

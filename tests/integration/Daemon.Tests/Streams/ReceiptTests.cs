@@ -17,7 +17,7 @@ public sealed class ReceiptTests
     public async Task Receipts_come_in_submission_order_even_if_outcomes_arrive_out_of_order()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < 3; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < 3; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
 
         _table.OnDelivered(Delivery(2), 20);
         Assert.Empty(DrainReceipts(window));
@@ -34,7 +34,7 @@ public sealed class ReceiptTests
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
 
-        window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.TooLarge, 0));
+        window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.TooLarge, 0));
 
         var receipt = Assert.Single(DrainReceipts(window));
         Assert.Equal(0UL, receipt.Counter);
@@ -45,7 +45,7 @@ public sealed class ReceiptTests
     public async Task Full_receipt_window_blocks_the_client_until_receipts_are_read()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < ReceiptWindow.Capacity; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < ReceiptWindow.Capacity; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
 
         var waiting = window.ReserveAsync(default).AsTask();
         Assert.False(waiting.IsCompleted);
@@ -63,7 +63,7 @@ public sealed class ReceiptTests
         var tag = await window.ReserveAsync(default);
 
         _table.OnDelivered(Delivery(1), 5);
-        window.OnSubmitResult(tag, new SendResult(GroupStatus.Accepted, 1));
+        window.OnSubmitResult(tag, new SendResult(GroupRequestStatus.Accepted, 1));
 
         Assert.Equal(1UL, Assert.Single(DrainReceipts(window)).Counter);
     }
@@ -72,8 +72,8 @@ public sealed class ReceiptTests
     public async Task Messages_with_distant_counters_do_not_collide_in_the_receipt_table()
     {
         var (one, other) = (new ReceiptWindow(_table, new BatchSignal()), new ReceiptWindow(_table, new BatchSignal()));
-        one.OnSubmitResult(await one.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1));
-        other.OnSubmitResult(await other.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1 + 4096 * 3));
+        one.OnSubmitResult(await one.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, 1));
+        other.OnSubmitResult(await other.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, 1 + 4096 * 3));
 
         _table.OnDelivered(Delivery(1 + 4096 * 3), 2);
         _table.OnDelivered(Delivery(1), 3);
@@ -86,23 +86,23 @@ public sealed class ReceiptTests
     public async Task Daemon_shutdown_fails_all_pending_receipts_and_ends_the_stream()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1));
+        window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, 1));
         window.Complete();
 
-        _table.FailAll("the daemon stopped", 9);
+        _table.FailAllReceipts("the daemon stopped", 9);
 
-        Assert.True(await window.WaitAsync(default));
+        Assert.True(await window.WaitForResultAsync(default));
         Assert.Equal("the daemon stopped", Assert.Single(DrainReceipts(window)).Failure);
-        Assert.False(await window.WaitAsync(default));
+        Assert.False(await window.WaitForResultAsync(default));
     }
 
     [Fact]
     public async Task Reused_receipt_keeps_no_fields_of_the_previous_message()
     {
         var (window, encoder) = (new ReceiptWindow(_table, new BatchSignal()), new ReceiptEncoder());
-        foreach (var status in new[] { GroupStatus.Accepted, GroupStatus.TooLarge, GroupStatus.Accepted })
+        foreach (var status in new[] { GroupRequestStatus.Accepted, GroupRequestStatus.TooLarge, GroupRequestStatus.Accepted })
         {
-            var counter = status == GroupStatus.Accepted ? 7UL : 0;
+            var counter = status == GroupRequestStatus.Accepted ? 7UL : 0;
             window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(status, counter));
             if (counter > 0) _table.OnDelivered(Delivery(counter), 10);
 
@@ -120,7 +120,7 @@ public sealed class ReceiptTests
     public async Task When_the_node_leaves_pending_messages_fail_as_not_sent_or_with_an_unknown_outcome()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < 2; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < 2; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
 
         _table.OnNeverOrdered(2, 8);
         _table.OnNodeLeft(9);

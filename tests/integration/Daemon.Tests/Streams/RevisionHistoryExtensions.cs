@@ -10,6 +10,6 @@ internal static class RevisionHistoryExtensions
         where T : class, IRevisioned
     {
         using var cancellation = new CancellationTokenSource(timeout);
-        for (var seen = history.LastRevision; !condition(); seen = history.LastRevision) await history.WaitAsync(seen, cancellation.Token);
+        for (var seen = history.LastRevision; !condition(); seen = history.LastRevision) await history.WaitForNewerRevisionAsync(seen, cancellation.Token);
     }
 }

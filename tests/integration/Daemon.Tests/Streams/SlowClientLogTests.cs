@@ -24,17 +24,17 @@ public sealed class SlowClientLogTests
     [Fact]
     public async Task Overrun_watch_is_counted_and_logged_as_a_slow_client_disconnect()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new ManualTimeProvider());   // the frozen clock keeps the stall timeout from disconnecting the watch first
+        await using var daemons = await InProcessCluster.StartAsync(1, new ManualTimeProvider());   // the frozen clock keeps the stall timeout from disconnecting the watch first
         var watch = new BlockingWriter();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, watch, new StubServerCallContext());
-        await watch.Blocked.WaitAsync(TestDaemons.Limit);
+        await watch.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
 
         await OverwriteLogAsync(daemons[0]);
         watch.Release();
-        await watching.WaitAsync(TestDaemons.Limit);
+        await watching.WaitAsync(InProcessCluster.WaitTimeout);
 
         Assert.Contains("read too slowly", watch.Last.Cut.Reason, StringComparison.Ordinal);
-        Assert.Equal(1, daemons[0].Groups.Clients.DisconnectedAsSlow);
+        Assert.Equal(1, daemons[0].Groups.ClientStats.DisconnectedAsSlow);
         Assert.Equal(
             ["client unknown was disconnected from its watch of group g: the client read too slowly, and its unread events were overwritten. For 30 s the client can restart the watch from the resume position that it was sent. Find out why the client is not reading"],
             daemons[0].Log.GetLines(6018));
@@ -43,17 +43,17 @@ public sealed class SlowClientLogTests
     [Fact]
     public async Task Disconnect_log_line_names_the_clients_session_process_and_groups()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new FastTimerTimeProvider(10));
-        await using var noCreditSession = await TestSession.OpenAsync(daemons[0], window: 16 * 1024, givesCredit: false);
+        await using var daemons = await InProcessCluster.StartAsync(1, new FastTimerTimeProvider(10));
+        await using var noCreditSession = await TestGroupSession.OpenAsync(daemons[0], window: 16 * 1024, givesCredit: false);
         await noCreditSession.JoinAsync("g");
         await noCreditSession.JoinAsync("another", handle: 2);
         await noCreditSession.WaitForMemberCountAsync(1);
         await noCreditSession.WaitForMemberCountAsync(1);
 
         await noCreditSession.SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100));
-        var cut = await noCreditSession.NextAsync(Proto.GroupEvent.EventOneofCase.Cut);
+        var cut = await noCreditSession.NextEventAsync(Proto.GroupEvent.EventOneofCase.Cut);
 
-        Assert.Null(await noCreditSession.NextOrEndAsync());
+        Assert.Null(await noCreditSession.NextEventOrNullAsync());
 
         Assert.Contains("granted no credit", cut.Cut.Reason, StringComparison.Ordinal);
         Assert.Equal(
@@ -67,21 +67,21 @@ public sealed class SlowClientLogTests
     {
         const uint Window = 16 * 1024;
         var time = new ManualTimeProvider();
-        await using var daemons = await TestDaemons.StartAsync(1, time);
-        await using var slow = await TestSession.OpenAsync(daemons[0], Window, givesCredit: false);
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
+        await using var slow = await TestGroupSession.OpenAsync(daemons[0], Window, givesCredit: false);
         await slow.JoinAsync("g");
-        var read = await slow.NextAsync(Proto.GroupEvent.EventOneofCase.Membership);
+        var read = await slow.NextEventAsync(Proto.GroupEvent.EventOneofCase.Membership);
         await slow.SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100));
-        for (var bytes = read.CalculateSize(); bytes < Window; bytes += read.CalculateSize()) read = await slow.NextAsync(Proto.GroupEvent.EventOneofCase.Message);
+        for (var bytes = read.CalculateSize(); bytes < Window; bytes += read.CalculateSize()) read = await slow.NextEventAsync(Proto.GroupEvent.EventOneofCase.Message);
 
         for (var step = 0; step < 4; step++)
         {
             time.Advance(GroupSession.StallTimeout - TimeSpan.FromSeconds(1));
             await slow.WriteRequestAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)read.CalculateSize() } });
-            read = await slow.NextAsync(Proto.GroupEvent.EventOneofCase.Message);
+            read = await slow.NextEventAsync(Proto.GroupEvent.EventOneofCase.Message);
         }
 
-        Assert.Equal(0, daemons[0].Groups.Clients.DisconnectedAsSlow);
+        Assert.Equal(0, daemons[0].Groups.ClientStats.DisconnectedAsSlow);
     }
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class SlowClientLogTests
     {
         var (log, time) = (new RecordingLog(), new ManualTimeProvider());
         var slowClients = new SlowClientLog(log, time);
-        using var open = new StreamLimiter(1, "tests are run by").Enter();
+        using var open = new StreamLimiter(1, "tests are run by").AdmitStream();
         using var ended = new CancellationTokenSource();
         await ended.CancelAsync();
 
@@ -116,22 +116,22 @@ public sealed class SlowClientLogTests
         await using var node = await TelemetryTestNode.StartAsync();
         var time = new ManualTimeProvider();
         var slowClients = new SlowClientLog(new RecordingLog(), time);
-        node.Clients = () => new ClientStreamStats(0, 0, 0, 1, slowClients.SinceLastDisconnect);
-        using var open = new StreamLimiter(1, "tests are run by").Enter();
-        Assert.Null(slowClients.SinceLastDisconnect);
+        node.GetClientStreamStats = () => new ClientStreamStats(0, 0, 0, 1, slowClients.TimeSinceLastDisconnect);
+        using var open = new StreamLimiter(1, "tests are run by").AdmitStream();
+        Assert.Null(slowClients.TimeSinceLastDisconnect);
         slowClients.RecordDisconnect(open, "pid:1", "its session", "It did not read.", "It has to join again");
         var now = HealthChecks.Evaluate(await node.Source.TakeSnapshotAsync(CancellationToken.None), HealthNames.ClientsSlow);
 
         time.Advance(TimeSpan.FromHours(1));
         var later = HealthChecks.Evaluate(await node.Source.TakeSnapshotAsync(CancellationToken.None), HealthNames.ClientsSlow);
 
-        Assert.Equal(TimeSpan.FromHours(1), slowClients.SinceLastDisconnect);
+        Assert.Equal(TimeSpan.FromHours(1), slowClients.TimeSinceLastDisconnect);
         Assert.Equal((false, true), (now.IsHealthy, later.IsHealthy));
     }
 
-    private static async Task OverwriteLogAsync(TestDaemon daemon)
+    private static async Task OverwriteLogAsync(InProcessDaemon daemon)
     {
-        await using var sender = await TestSession.OpenAsync(daemon);
+        await using var sender = await TestGroupSession.OpenAsync(daemon);
         await sender.JoinAsync("g", withoutOwn: true);
         await sender.WaitForMemberCountAsync(1);
         var payload = ByteString.CopyFrom(new byte[MessageBytes]);

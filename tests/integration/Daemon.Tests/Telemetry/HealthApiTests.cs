@@ -83,7 +83,7 @@ public sealed class HealthApiTests
         foreach (var watch in watches) watch.Dispose();
     }
 
-    private static string GetSocketPath(TelemetryTestNode node) => Path.Combine(Path.GetDirectoryName(node.Configuration.File)!, "api.sock");   // not null, because the path includes a directory
+    private static string GetSocketPath(TelemetryTestNode node) => Path.Combine(Path.GetDirectoryName(node.Configuration.FilePath)!, "api.sock");   // not null, because the path includes a directory
 
     private static Task<GrpcServer> ServeAsync(TelemetryTestNode node, HealthApi api) =>
         GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = GetSocketPath(node) }, map => map.MapGrpcService(api), CancellationToken.None);

@@ -102,7 +102,7 @@ public sealed partial class MetricTests
     public async Task Messages_are_counted_and_timed_by_delivery_level()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var sink = new Sink(3);
+        var sink = new SubmitCountdownSink(3);
         Assert.True(node.Host.TrySubmit(new Submission("a"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 1)));
         Assert.True(node.Host.TrySubmit(new Submission("b"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 2)));
         Assert.True(node.Host.TrySubmit(new Submission("c"u8.ToArray(), DeliveryLevel.Safe, 0, sink, 3)));
@@ -123,7 +123,7 @@ public sealed partial class MetricTests
         await using var node = await TelemetryTestNode.StartAsync();
         var histogram = new DurationHistogram();
         foreach (var nanoseconds in (long[])[40_000, 60_000, 70_000, 3_000_000, 20_000_000_000]) histogram.Add(nanoseconds);
-        Metric metric = new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Create(histogram.Read())]);
+        MetricDefinition metric = new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Create(histogram.TakeSnapshot())]);
         using var bridge = new MeterBridge([metric, .. MetricTable.All], node.Source);
         List<double> recorded = [];
         HashSet<string> seen = [];
@@ -158,13 +158,13 @@ public sealed partial class MetricTests
         histogram.Add(50_001);
         histogram.Add(TimeSpan.FromSeconds(11));
 
-        var counts = histogram.Read();
+        var counts = histogram.TakeSnapshot();
 
-        Assert.Equal(2, counts.Counts[0]);
-        Assert.Equal(1, counts.Counts[1]);
-        Assert.Equal(1, counts.Counts[^1]);
+        Assert.Equal(2, counts.BucketCounts[0]);
+        Assert.Equal(1, counts.BucketCounts[1]);
+        Assert.Equal(1, counts.BucketCounts[^1]);
         Assert.Equal(4, counts.Count);
-        Assert.Equal(11_000_100_001, counts.Sum);
+        Assert.Equal(11_000_100_001, counts.SumNanoseconds);
     }
 
     [Fact]
@@ -180,18 +180,18 @@ public sealed partial class MetricTests
         Install([one, two], two);
         Install([one, twoRestarted], twoRestarted);
         Install([one, twoRestarted, three], three);
-        metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Peer(three.Node, default, PeerState.Dead, PeerReason.Left), now);
+        metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Peer(three.Node, default, PeerState.Dead, PeerChangeReason.Left), now);
         Install([one, twoRestarted]);
         Install([one, twoRestarted]);
         Install([one, twoRestarted, three, new(new NodeId(4), 4)], three, new ViewMember(new NodeId(4), 4));
 
-        var views = metrics.Read(now, []).Views;
+        var views = metrics.TakeSnapshot(now, []).Views;
 
-        Assert.Equal(2, views[(int)ViewCause.Join]);
-        Assert.Equal(1, views[(int)ViewCause.Crash]);
-        Assert.Equal(1, views[(int)ViewCause.Leave]);
-        Assert.Equal(1, views[(int)ViewCause.Config]);
-        Assert.Equal(1, views[(int)ViewCause.Merge]);
+        Assert.Equal(2, views[(int)ViewChangeCause.Join]);
+        Assert.Equal(1, views[(int)ViewChangeCause.Crash]);
+        Assert.Equal(1, views[(int)ViewChangeCause.Leave]);
+        Assert.Equal(1, views[(int)ViewChangeCause.Config]);
+        Assert.Equal(1, views[(int)ViewChangeCause.Merge]);
     }
 
     [Fact]
@@ -199,12 +199,12 @@ public sealed partial class MetricTests
     {
         var metrics = new RingMetrics(new NodeId(1));
         var now = new Instant(0);
-        for (var stall = 0; stall < 10; stall++) metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Ring(new TotemLogEvent.Stalled(TimeSpan.FromMilliseconds(300), false)), now);
+        for (var stall = 0; stall < 10; stall++) metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Ring(new TotemLogEvent.LocalNodeStalled(TimeSpan.FromMilliseconds(300), false)), now);
 
-        Assert.Equal(RingMetrics.HealthScoreMax, metrics.Read(now, []).HealthScore);
-        Assert.Equal(RingMetrics.HealthScoreMax - 2, metrics.Read(now + TimeSpan.FromSeconds(61), []).HealthScore);
-        Assert.Equal(0, metrics.Read(now + TimeSpan.FromHours(1), []).HealthScore);
-        Assert.Equal(10, metrics.Read(now, []).Stall.Count);
+        Assert.Equal(RingMetrics.HealthScoreMax, metrics.TakeSnapshot(now, []).GetHealthScore);
+        Assert.Equal(RingMetrics.HealthScoreMax - 2, metrics.TakeSnapshot(now + TimeSpan.FromSeconds(61), []).GetHealthScore);
+        Assert.Equal(0, metrics.TakeSnapshot(now + TimeSpan.FromHours(1), []).GetHealthScore);
+        Assert.Equal(10, metrics.TakeSnapshot(now, []).Stall.Count);
     }
 
     [Fact]
@@ -213,7 +213,7 @@ public sealed partial class MetricTests
         var metrics = new RingMetrics(new NodeId(1));
         GroupMember a = new(new NodeId(1), 1, 1), b = new(new NodeId(2), 2, 1);
         void Change(string group, GroupMember[] members, GroupMember[] joined, GroupMember[] left) =>
-            metrics.RecordGroupChange(new GroupChange(group, default, members, joined, left, GroupReason.Join, 1));
+            metrics.RecordGroupChange(new GroupChange(group, default, members, joined, left, GroupChangeReason.Join, 1));
         Change("x", [a], [a], []);
         Change("x", [a, b], [b], []);
         Change("y", [a], [a], []);
@@ -228,7 +228,7 @@ public sealed partial class MetricTests
         Assert.Equal((2, 0), (metrics.CountGroupsOnNode(new NodeId(1)), metrics.CountGroupsOnNode(new NodeId(2))));
         Change("x", [a, b], [b], []);
 
-        var reading = metrics.Read(default, ["x", "none"]);
+        var reading = metrics.TakeSnapshot(default, ["x", "none"]);
 
         Assert.Equal((2, 3L), (reading.Groups, reading.GroupMembers));
         Assert.Equal([("x", 2), ("none", 0)], reading.ExportedGroups);
@@ -243,7 +243,7 @@ public sealed partial class MetricTests
     [GeneratedRegex("_(bucket|sum|count)$")]
     private static partial Regex HistogramSuffixRegex();
 
-    private sealed class Sink(int count) : Membership.Daemon.Ring.ISubmitSink
+    private sealed class SubmitCountdownSink(int count) : Membership.Daemon.Ring.ISubmitResultSink
     {
         private readonly TaskCompletionSource _all = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _remaining = count;

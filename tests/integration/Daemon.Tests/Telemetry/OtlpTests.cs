@@ -19,7 +19,7 @@ public sealed class OtlpTests
     [InlineData("http", "/v1/metrics", "/v1/traces")]
     public async Task Collector_receives_metrics_and_the_span_of_a_view_change(string protocol, string metricsPath, string tracesPath)
     {
-        await using var collector = await Collector.StartAsync(protocol == "grpc" ? HttpProtocols.Http2 : HttpProtocols.Http1);
+        await using var collector = await FakeOtlpCollector.StartAsync(protocol == "grpc" ? HttpProtocols.Http2 : HttpProtocols.Http1);
         Environment.SetEnvironmentVariable("OTEL_RESOURCE_ATTRIBUTES", "site=north,membership.cluster.name=of the environment");
 
         await using (var node = await TelemetryTestNode.StartAsync($"telemetry: {{ otlp: \"{collector.Address}\", protocol: {protocol}, interval: 1s }}\n", nodes: 2))
@@ -34,8 +34,8 @@ public sealed class OtlpTests
             Assert.DoesNotContain("of the environment", metrics, StringComparison.Ordinal);
             var views = node.Views.LastRevision;
             await node.Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None);   // much longer than a short stall, so the node forms a new ring
-            await node.Views.WaitAsync(views, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
-            var spans = await collector.WaitForBodyAsync(tracesPath, Daemon.Telemetry.ViewSpans.SpanName);
+            await node.Views.WaitForNewerRevisionAsync(views, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
+            var spans = await collector.WaitForBodyAsync(tracesPath, Daemon.Telemetry.ViewChangeTracer.SpanName);
             Assert.Contains("gather", spans, StringComparison.Ordinal);
             Assert.Contains("OwnStall", spans, StringComparison.Ordinal);
             await stop.CancelAsync();
@@ -46,7 +46,7 @@ public sealed class OtlpTests
     [Fact]
     public async Task Unreachable_collector_is_logged_and_does_not_affect_the_daemon()
     {
-        await using var node = await TelemetryTestNode.StartAsync($"telemetry: {{ otlp: \"http://127.0.0.1:{FreePorts.Next(IPAddress.Loopback).Port}\", interval: 1s }}\n");
+        await using var node = await TelemetryTestNode.StartAsync($"telemetry: {{ otlp: \"http://127.0.0.1:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\", interval: 1s }}\n");
         using var stop = new CancellationTokenSource();
 
         var running = Task.WhenAll(node.Telemetry!.Start(stop.Token));   // set by StartAsync
@@ -59,17 +59,17 @@ public sealed class OtlpTests
     }
 
     /// <summary>A fake OTLP collector that listens on loopback.</summary>
-    private sealed class Collector : IAsyncDisposable
+    private sealed class FakeOtlpCollector : IAsyncDisposable
     {
         private readonly WebApplication _app;
         private readonly ConcurrentQueue<(string Path, string Body)> _received = new();
         private readonly SemaphoreSlim _requestArrived = new(0);
 
-        private Collector(HttpProtocols protocols)
+        private FakeOtlpCollector(HttpProtocols protocols)
         {
             var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
             builder.Services.AddLogging();
-            var port = FreePorts.Next(IPAddress.Loopback).Port;
+            var port = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
             Address = new Uri($"http://127.0.0.1:{port}");
             builder.WebHost.UseKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => listen.Protocols = protocols));
             _app = builder.Build();
@@ -78,9 +78,9 @@ public sealed class OtlpTests
 
         public Uri Address { get; }
 
-        public static async Task<Collector> StartAsync(HttpProtocols protocols)
+        public static async Task<FakeOtlpCollector> StartAsync(HttpProtocols protocols)
         {
-            var collector = new Collector(protocols);
+            var collector = new FakeOtlpCollector(protocols);
             await collector._app.StartAsync();
             return collector;
         }

@@ -7,9 +7,9 @@ namespace Membership.Daemon.Tests.Telemetry;
 /// <summary>Tests that the dashboard, alert rules and systemd units in packaging/ match the daemon that they ship with.</summary>
 public sealed partial class PackagingTests
 {
-    internal static readonly string Packaging = Path.Combine(FindRepositoryRoot(), "packaging");
-    internal static readonly string Rules = Path.Combine(Packaging, "prometheus", "membership.rules.yml");
-    internal static readonly string[] RuleTests = Directory.GetFiles(Path.Combine(Packaging, "prometheus"), "*.test.yml");
+    internal static readonly string PackagingDirectory = Path.Combine(FindRepositoryRoot(), "packaging");
+    internal static readonly string AlertRulesPath = Path.Combine(PackagingDirectory, "prometheus", "membership.rules.yml");
+    internal static readonly string[] AlertRuleTestPaths = Directory.GetFiles(Path.Combine(PackagingDirectory, "prometheus"), "*.test.yml");
 
     [Fact]
     public async Task Every_metric_used_by_the_alert_rules_and_dashboard_is_exported()
@@ -20,10 +20,10 @@ public sealed partial class PackagingTests
         node.WitnessGranted = static () => true;
         await using var runner = await TelemetryTestNode.StartAsync(ResourceMetricTests.ResourcesSection);   // a quorate one-node cluster, because a node without quorum exports no resource metrics
         await ResourceMetricTests.SimulateResourceStartAsync(runner);
-        var exported = ExportedMetricName().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();
+        var exported = ExportedMetricNameRegex().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();
 
-        var rules = AlertExpression().Matches(await File.ReadAllTextAsync(Rules)).Select(found => found.Value);
-        var referenced = rules.Concat(ReadDashboardExpressions()).SelectMany(text => MetricName().Matches(text)).Select(found => found.Value).ToHashSet();
+        var rules = AlertExpressionRegex().Matches(await File.ReadAllTextAsync(AlertRulesPath)).Select(found => found.Value);
+        var referenced = rules.Concat(ReadDashboardExpressions()).SelectMany(text => MetricNameRegex().Matches(text)).Select(found => found.Value).ToHashSet();
 
         Assert.True(referenced.Count > 20, string.Join(' ', referenced));
         Assert.Empty(referenced.Except(exported));
@@ -32,9 +32,9 @@ public sealed partial class PackagingTests
     [Fact]
     public async Task Alert_rules_and_documented_alerts_match()
     {
-        var rules = await File.ReadAllTextAsync(Rules);
-        var alerts = AlertName().Matches(rules).Select(found => found.Groups["name"].Value).ToList();
-        var documented = Anchor().Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "monitoring.md"))).Select(found => found.Groups["name"].Value);
+        var rules = await File.ReadAllTextAsync(AlertRulesPath);
+        var alerts = AlertNameRegex().Matches(rules).Select(found => found.Groups["name"].Value).ToList();
+        var documented = AnchorRegex().Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "monitoring.md"))).Select(found => found.Groups["name"].Value);
 
         Assert.Equal(alerts, documented);
         Assert.All(alerts, alert => Assert.Contains($"docs/operating/monitoring.md#{alert.ToLowerInvariant()}\n", rules, StringComparison.Ordinal));
@@ -43,16 +43,16 @@ public sealed partial class PackagingTests
     [Fact]
     public async Task Every_alert_has_a_rule_test_that_makes_it_fire()
     {
-        var test = string.Concat(RuleTests.Select(File.ReadAllText));
+        var test = string.Concat(AlertRuleTestPaths.Select(File.ReadAllText));
 
-        foreach (Match alert in AlertName().Matches(await File.ReadAllTextAsync(Rules)))
+        foreach (Match alert in AlertNameRegex().Matches(await File.ReadAllTextAsync(AlertRulesPath)))
             Assert.Matches($@"alertname: {alert.Groups["name"].Value}\n\s+exp_alerts:\n\s+- exp_labels", test);
     }
 
     [Fact]
     public async Task Daemon_unit_enables_readiness_notification_and_the_watchdog_and_uses_the_default_paths()
     {
-        var unit = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membershipd.service"));
+        var unit = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membershipd.service"));
 
         Assert.Contains("Type=notify", unit);
         Assert.Contains(unit, line => line.StartsWith("WatchdogSec=", StringComparison.Ordinal));
@@ -68,8 +68,8 @@ public sealed partial class PackagingTests
     [Fact]
     public async Task Witness_unit_uses_the_documented_command_and_the_same_hardening_as_the_daemon_unit()
     {
-        var unit = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membership-witness.service"));
-        var daemon = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membershipd.service"));
+        var unit = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membership-witness.service"));
+        var daemon = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membershipd.service"));
         var manual = await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "two-node.md"));
 
         Assert.Contains("Type=notify", unit);
@@ -84,8 +84,8 @@ public sealed partial class PackagingTests
     [Fact]
     public async Task Keeper_unit_leaves_resources_running_on_restart_and_neither_unit_restarts_the_other()
     {
-        var unit = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membership-keeper.service"));
-        var daemon = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membershipd.service"));
+        var unit = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membership-keeper.service"));
+        var daemon = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membershipd.service"));
 
         string[] needed = ["ExecStart=/usr/sbin/membership-keeper", "KillMode=process", "Restart=always", "RestartSec=100ms", "RuntimeDirectoryPreserve=yes", "NotifyAccess=main", "WatchdogSec=10", "WatchdogSignal=SIGKILL", "FileDescriptorStoreMax=1"];
         Assert.Empty(needed.Except(unit));
@@ -101,7 +101,7 @@ public sealed partial class PackagingTests
 
     private static List<string> ReadDashboardExpressions()
     {
-        using var dashboard = JsonDocument.Parse(File.ReadAllText(Path.Combine(Packaging, "grafana", "membership.json")));
+        using var dashboard = JsonDocument.Parse(File.ReadAllText(Path.Combine(PackagingDirectory, "grafana", "membership.json")));
         List<string> found = [];
         Collect(dashboard.RootElement, found);
         return found;
@@ -132,17 +132,17 @@ public sealed partial class PackagingTests
     }
 
     [GeneratedRegex("(?m)^(?<name>[a-z_]+)[{ ]")]
-    private static partial Regex ExportedMetricName();
+    private static partial Regex ExportedMetricNameRegex();
 
     [GeneratedRegex(@"(?<![{,] ?)\b(membership|process|dotnet)_[a-z_]+(?=[{\[) ]|$)|\btarget_info\b")]
-    private static partial Regex MetricName();
+    private static partial Regex MetricNameRegex();
 
     [GeneratedRegex("(?m)(?<=^ +expr: ).*$")]
-    private static partial Regex AlertExpression();
+    private static partial Regex AlertExpressionRegex();
 
     [GeneratedRegex(@"(?m)^\s+- alert: (?<name>\w+)$")]
-    private static partial Regex AlertName();
+    private static partial Regex AlertNameRegex();
 
     [GeneratedRegex("<a id=\"(?<anchor>[a-z]+)\"></a>`(?<name>\\w+)`")]
-    private static partial Regex Anchor();
+    private static partial Regex AnchorRegex();
 }

@@ -16,8 +16,8 @@ public sealed class PromtoolTests
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
         node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         await using var server = await GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Instrument(new GrpcServerOptions()) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
-        using var channel = UnixChannel.Open(node.Path("api.sock"));
+            new GrpcServerSettings { SocketPath = node.GetFilePath("api.sock"), Options = node.Counters.Calls.Instrument(new GrpcServerOptions()) }, map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None);
+        using var channel = UnixChannel.Open(node.GetFilePath("api.sock"));
         await new MembershipService.MembershipServiceClient(channel).GetStatusAsync(new GetStatusRequest());
         var (_, page) = await node.GetAsync("metrics");
 
@@ -30,8 +30,8 @@ public sealed class PromtoolTests
     [PromtoolFact]
     public async Task Alert_rules_are_valid_and_pass_their_promtool_tests()
     {
-        var check = await Promtool.RunAsync(null, "check", "rules", PackagingTests.Rules);
-        var test = await Promtool.RunAsync(null, ["test", "rules", .. PackagingTests.RuleTests]);
+        var check = await Promtool.RunAsync(null, "check", "rules", PackagingTests.AlertRulesPath);
+        var test = await Promtool.RunAsync(null, ["test", "rules", .. PackagingTests.AlertRuleTestPaths]);
 
         Assert.True(check.Code == 0, check.Text);
         Assert.True(test.Code == 0, test.Text);

@@ -69,7 +69,7 @@ public sealed class ResourceMetricTests
     public void Owner_age_counts_from_the_last_move_and_is_absent_if_the_daemon_did_not_see_the_move()
     {
         var metrics = new ResourceMetrics(static () => null);
-        TimeSpan? Age(int seconds) => metrics.Read(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged.Select(owner => (TimeSpan?)owner.Since).SingleOrDefault();
+        TimeSpan? Age(int seconds) => metrics.TakeSnapshot(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged.Select(owner => (TimeSpan?)owner.Since).SingleOrDefault();
 
         metrics.OnStateChanged(State(1), Start);
         Assert.Null(Age(5));                                          // the resource had this owner before the daemon started
@@ -100,9 +100,9 @@ public sealed class ResourceMetricTests
         using var timeout = new CancellationTokenSource(WaitTimeout);
         while (true)
         {
-            var revision = node.Resources.States.LastRevision;
-            if (node.Resources.States.Current?.State.Resources.SingleOrDefault() is { } web && web.State == state) return web;
-            await node.Resources.States.WaitAsync(revision, timeout.Token);
+            var revision = node.Resources.StateHistory.LastRevision;
+            if (node.Resources.StateHistory.Current?.State.Resources.SingleOrDefault() is { } web && web.State == state) return web;
+            await node.Resources.StateHistory.WaitForNewerRevisionAsync(revision, timeout.Token);
         }
     }
 }

@@ -67,7 +67,7 @@ public sealed class TelemetryEndpointTests
         await using var node = await TelemetryTestNode.StartAsync();
         using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(path, UriKind.Relative));
 
-        using var response = await node.Page.SendAsync(request);
+        using var response = await node.HttpPageClient.SendAsync(request);
 
         Assert.Equal(expected, response.StatusCode);
         Assert.Equal("nosniff", Assert.Single(response.Headers.GetValues("X-Content-Type-Options")));
@@ -82,7 +82,7 @@ public sealed class TelemetryEndpointTests
     {
         await using var node = await TelemetryTestNode.StartAsync();
         using var socket = new System.Net.Sockets.TcpClient();
-        await socket.ConnectAsync(IPAddress.Loopback, node.Page.BaseAddress!.Port);   // set by StartAsync
+        await socket.ConnectAsync(IPAddress.Loopback, node.HttpPageClient.BaseAddress!.Port);   // set by StartAsync
 
         await socket.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Format(System.Globalization.CultureInfo.InvariantCulture, template, new string('1', length))));
         var response = new byte[12];
@@ -96,9 +96,9 @@ public sealed class TelemetryEndpointTests
     public async Task Address_in_use_fails_startup_with_a_hint_to_choose_another()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var addressInUse = new IPEndPoint(IPAddress.Loopback, node.Page.BaseAddress!.Port);   // set by StartAsync
+        var addressInUse = new IPEndPoint(IPAddress.Loopback, node.HttpPageClient.BaseAddress!.Port);   // set by StartAsync
 
-        var refused = await Assert.ThrowsAsync<StartException>(() => Daemon.Telemetry.DaemonTelemetry.StartAsync(
+        var refused = await Assert.ThrowsAsync<DaemonStartException>(() => Daemon.Telemetry.DaemonTelemetry.StartAsync(
             node.Identity, node.Source, node.Host.Clock, addressInUse, Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance));
 
         Assert.Equal(ExitCode.InputOutput, refused.ExitCode);

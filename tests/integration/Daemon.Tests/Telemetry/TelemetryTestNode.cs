@@ -28,36 +28,36 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
 
     private TelemetryTestNode(string telemetry, int nodes)
     {
-        var file = Path("m.yaml");
-        var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.Next(IPAddress.Loopback).Port}\"] }}\n"));
+        var file = GetFilePath("m.yaml");
+        var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\"] }}\n"));
         var result = ConfigurationReader.Read(file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
         Assert.Empty(result.Errors.Select(m => m.ToString()));
-        File.WriteAllText(Path("k"), "a key, for its age");
+        File.WriteAllText(GetFilePath("k"), "a key, for its age");
         Configuration = result.Configuration!;   // not null, because there were no errors
         var self = Configuration.Nodes[0];
-        _state = StateDirectory.Open(Path("state"), acceptNewIdentity: false);
+        _state = StateDirectory.Open(GetFilePath("state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(1, 0xabcdef);
-        Resources = new ResourceFeed(Configuration.Resources.Count == 0 ? null : LeasePage.Create(Path("lease")));
+        Resources = new ResourceOutputRouter(Configuration.Resources.Count == 0 ? null : LeasePage.Create(GetFilePath("lease")));
         var states = new NodeStateTracker(self.Id);
         var quorumHistory = new QuorumHistory(Views);
-        var observer = new RingObserver(self.Id, incarnation.Short, new RingRecords(new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), ringEvent => Telemetry?.Add(ringEvent), resources: Resources);
+        var observer = new RingObserver(self.Id, incarnation.ShortId, new RingEventStores(new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), _receipts, states), ringEvent => Telemetry?.EnqueueRingEvent(ringEvent), resources: Resources);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStartOptions(Configuration.LinkOptions(self.Id, keys), Configuration.TotemOptions(self.Id), Configuration.QuorumOptions(self.Id), null,
-            ClusterConfiguration.GroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1)
+        var start = new NodeStartOptions(Configuration.CreateLinkOptions(self.Id, keys), Configuration.CreateTotemOptions(self.Id), Configuration.CreateQuorumOptions(self.Id), null,
+            ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1)
         { Resources = Configuration.Resources };
         Counters.SetKeys(keys);
         var options = new RingHostOptions { Peers = [.. Configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id, AllowFaultInjection = true };
         Host = RingHost.Start(options, start, new AesGcmSuite(), observer, _state);
         Identity = new DaemonIdentity(new CurrentConfiguration(Configuration), self, incarnation, AllowFaultInjection: true);
-        var ring = new RingSnapshotSource<RingSample>(cancel => Host.QueryAsync(
-            view => RingSample.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
-        ProcessSample Process() => ProcessSample.Capture(Counters, Configuration.KeyFile, _directory.FullName, new DaemonGauges(Clients(), CertificateTimeToExpiry(), WitnessGranted()));
+        var ring = new RingSnapshotSource<RingTelemetrySnapshot>(cancel => Host.QueryAsync(
+            view => RingTelemetrySnapshot.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
+        ProcessMetricsSnapshot Process() => ProcessMetricsSnapshot.Capture(Counters, Configuration.KeyFile, _directory.FullName, new DaemonGauges(GetClientStreamStats(), CertificateTimeToExpiry(), WitnessGranted()));
 
         var current = Identity.Configuration;
         var status = new RingSnapshotSource<RingSnapshot>(cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel), TimeProvider.System);
         var problemRegistry = new ProblemRegistry(self.Id, TimeProvider.System);
-        var protoQuorum = new ProtoQuorum(current, new ProtoViews(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
-        var factsCollector = new ProblemFactsCollector(self, current, status, quorumHistory, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System), protoQuorum, problemRegistry, new ConfigurationReload(Host, Configuration, self.Name, keys, current), allowsFaults: true);
+        var protoQuorum = new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
+        var factsCollector = new ProblemFactsCollector(self, current, status, quorumHistory, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System), protoQuorum, problemRegistry, new ConfigurationReloader(Host, Configuration, self.Name, keys, current), allowsFaults: true);
         var monitor = new ProblemMonitor(Host, problemRegistry, factsCollector.CollectAsync, TimeProvider.System);
         GetProblems = async cancel => (await monitor.GetStatusAsync(cancel)).Problems;
         Source = new TelemetrySource(Identity, ring, Process, cancel => GetProblems(cancel));
@@ -74,14 +74,14 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
     public ViewHistory Views { get; } = new();
 
     /// <summary>The resource states that would be sent to the keeper. This node has no keeper.</summary>
-    public ResourceFeed Resources { get; }
+    public ResourceOutputRouter Resources { get; }
 
     public RingHost Host { get; }
 
     public TelemetrySource Source { get; }
 
     // A test replaces these to stand in for modules that this node does not have.
-    public Func<ClientStreamStats> Clients { get; set; } = static () => default;
+    public Func<ClientStreamStats> GetClientStreamStats { get; set; } = static () => default;
 
     public Func<TimeSpan?> CertificateTimeToExpiry { get; set; } = static () => null;
 
@@ -93,31 +93,31 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
 
     public DaemonTelemetry? Telemetry { get; private set; }
 
-    public HttpClient Page { get; private set; } = null!;   // set by StartAsync
+    public HttpClient HttpPageClient { get; private set; } = null!;   // set by StartAsync
 
     /// <summary>Returns the path of a file in the node's temporary directory.</summary>
-    public string Path(string name) => System.IO.Path.Combine(_directory.FullName, name);
+    public string GetFilePath(string name) => System.IO.Path.Combine(_directory.FullName, name);
 
     /// <summary>Starts a node and waits for its first view.</summary>
     public static async Task<TelemetryTestNode> StartAsync(string telemetry = "", int nodes = 1)
     {
         var node = new TelemetryTestNode(telemetry, nodes);
-        var page = FreePorts.Next(IPAddress.Loopback);
+        var page = FreePorts.AllocateEndpoint(IPAddress.Loopback);
         node.Telemetry = await DaemonTelemetry.StartAsync(node.Identity, node.Source, node.Host.Clock, page, node.Log, context => node.WebPage(context));
-        node.Page = new HttpClient { BaseAddress = node.Telemetry.Page, Timeout = TimeSpan.FromSeconds(30) };
-        await node.Views.WaitAsync(0, CancellationToken.None).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+        node.HttpPageClient = new HttpClient { BaseAddress = node.Telemetry.HttpEndpointUrl, Timeout = TimeSpan.FromSeconds(30) };
+        await node.Views.WaitForNewerRevisionAsync(0, CancellationToken.None).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
         return node;
     }
 
     public async Task<(HttpStatusCode Status, string Text)> GetAsync(string path)
     {
-        using var response = await Page.GetAsync(new Uri(path, UriKind.Relative));
+        using var response = await HttpPageClient.GetAsync(new Uri(path, UriKind.Relative));
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
     public async ValueTask DisposeAsync()
     {
-        Page.Dispose();
+        HttpPageClient.Dispose();
         await Telemetry!.DisposeAsync();   // set by StartAsync
         await Host.DisposeAsync();
         Resources.Dispose();

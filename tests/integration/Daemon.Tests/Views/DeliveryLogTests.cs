@@ -20,26 +20,26 @@ public sealed class DeliveryLogTests
     public void Readers_see_events_in_order_and_only_after_they_are_published()
     {
         var log = new DeliveryLog(SmallBufferBytes);
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         Append(log, 1, 10);
         Append(log, 2, 0);
-        Assert.Equal(ReadResult.NoData, reader.ReadNext(out _, out _));
+        Assert.Equal(LogReadResult.NoData, reader.ReadNext(out _, out _));
 
         log.Publish();
 
-        Assert.Equal(ReadResult.Event, reader.ReadNext(out var first, out var payload));
-        Assert.Equal((1L, 1UL, 10), (first.Position, first.Counter, payload.Length));
+        Assert.Equal(LogReadResult.Event, reader.ReadNext(out var first, out var payload));
+        Assert.Equal((1L, 1UL, 10), (first.Position, first.CounterOrViewRevision, payload.Length));
         Assert.Equal(Payload(1, 10), payload.ToArray());
-        Assert.Equal(ReadResult.Event, reader.ReadNext(out var second, out payload));
+        Assert.Equal(LogReadResult.Event, reader.ReadNext(out var second, out payload));
         Assert.Equal((2L, 0), (second.Position, payload.Length));
-        Assert.Equal(ReadResult.NoData, reader.ReadNext(out _, out _));
+        Assert.Equal(LogReadResult.NoData, reader.ReadNext(out _, out _));
     }
 
     [Fact]
     public void Reader_that_keeps_up_sees_every_event_while_the_buffer_wraps_many_times()
     {
         var log = new DeliveryLog(SmallBufferBytes);
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         var random = new Random(1);
         for (ulong counter = 1; counter <= 20_000;)
         {
@@ -48,8 +48,8 @@ public sealed class DeliveryLogTests
             log.Publish();
             for (; batch < counter; batch++)
             {
-                Assert.Equal(ReadResult.Event, reader.ReadNext(out var record, out var payload));
-                Assert.Equal((batch, (long)batch), (record.Counter, record.Position));
+                Assert.Equal(LogReadResult.Event, reader.ReadNext(out var record, out var payload));
+                Assert.Equal((batch, (long)batch), (record.CounterOrViewRevision, record.Position));
                 Assert.True(payload.SequenceEqual(Payload(batch, Size(batch))), $"payload of {batch}");
             }
         }
@@ -61,17 +61,17 @@ public sealed class DeliveryLogTests
     public void Reader_that_falls_behind_is_overrun_and_can_resume_at_the_oldest_stored_event()
     {
         var log = new DeliveryLog(SmallBufferBytes);
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         for (ulong counter = 1; counter <= 10_000; counter++) Append(log, counter, 64);
         log.Publish();
 
-        Assert.Equal(ReadResult.Overwritten, reader.ReadNext(out _, out _));
+        Assert.Equal(LogReadResult.Overwritten, reader.ReadNext(out _, out _));
 
         var resume = log.GetOldestResumablePosition();
         Assert.InRange(resume, 10_000 - SmallBufferBytes / 144, 9_999);
-        var resumed = log.ReadAfter(resume, out _);
+        var resumed = log.TryCreateReaderAfter(resume, out _);
         Assert.NotNull(resumed);
-        Assert.Equal(ReadResult.Event, resumed.ReadNext(out var record, out _));
+        Assert.Equal(LogReadResult.Event, resumed.ReadNext(out var record, out _));
         Assert.Equal(resume + 1, record.Position);
     }
 
@@ -84,51 +84,51 @@ public sealed class DeliveryLogTests
 
         for (var position = log.GetOldestResumablePosition(); position < 5_000; position += 13)
         {
-            var reader = log.ReadAfter(position, out _);
+            var reader = log.TryCreateReaderAfter(position, out _);
             Assert.NotNull(reader);
-            Assert.Equal(ReadResult.Event, reader.ReadNext(out var record, out var payload));
+            Assert.Equal(LogReadResult.Event, reader.ReadNext(out var record, out var payload));
             Assert.Equal(position + 1, record.Position);
             Assert.Equal(Payload((ulong)position + 1, 20), payload.ToArray());
         }
-        Assert.Null(log.ReadAfter(log.GetOldestResumablePosition() - 1, out _));
-        Assert.Null(log.ReadAfter(5_001, out _));
-        Assert.Equal(ReadResult.NoData, log.ReadAfter(5_000, out _)!.ReadNext(out _, out _));
+        Assert.Null(log.TryCreateReaderAfter(log.GetOldestResumablePosition() - 1, out _));
+        Assert.Null(log.TryCreateReaderAfter(5_001, out _));
+        Assert.Equal(LogReadResult.NoData, log.TryCreateReaderAfter(5_000, out _)!.ReadNext(out _, out _));
     }
 
     [Fact]
     public void Large_payloads_are_stored_outside_the_buffer_up_to_their_limit()
     {
         var log = new DeliveryLog(SmallBufferBytes);
-        var early = log.ReadFromNow();
+        var early = log.CreateReaderFromNow();
         for (ulong counter = 1; counter <= 3; counter++) Append(log, counter, 16 * 1024 * 1024);
         log.Publish();
         for (ulong counter = 1; counter <= 3; counter++)
         {
-            Assert.Equal(ReadResult.Event, early.ReadNext(out var record, out var payload));
-            Assert.Equal((counter, 16 * 1024 * 1024), (record.Counter, payload.Length));
+            Assert.Equal(LogReadResult.Event, early.ReadNext(out var record, out var payload));
+            Assert.Equal((counter, 16 * 1024 * 1024), (record.CounterOrViewRevision, payload.Length));
             Assert.Equal(counter, BinaryPrimitives.ReadUInt64LittleEndian(payload));
         }
-        var behind = log.ReadAfter(1, out _)!;
+        var behind = log.TryCreateReaderAfter(1, out _)!;
 
         Append(log, 4, 16 * 1024 * 1024);
         Append(log, 5, 16 * 1024 * 1024);
         log.Publish();
 
-        Assert.Equal(ReadResult.Overwritten, behind.ReadNext(out _, out _));
-        Assert.Equal(ReadResult.Event, early.ReadNext(out var fourth, out _));
-        Assert.Equal(4UL, fourth.Counter);
+        Assert.Equal(LogReadResult.Overwritten, behind.ReadNext(out _, out _));
+        Assert.Equal(LogReadResult.Event, early.ReadNext(out var fourth, out _));
+        Assert.Equal(4UL, fourth.CounterOrViewRevision);
     }
 
     [Fact]
     public void Large_payload_reuses_an_evicted_block_of_the_same_size_and_readers_detect_the_reuse()
     {
         const int Block = 64 * 1024;
-        const ulong Kept = DeliveryLog.LargeBytesMax / Block;
+        const ulong Kept = DeliveryLog.LargePayloadTotalBytesMax / Block;
         var log = new DeliveryLog(SmallBufferBytes);
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         for (ulong counter = 1; counter <= Kept; counter++) Append(log, counter, Block);
         log.Publish();
-        Assert.Equal(ReadResult.Event, reader.ReadNext(out var first, out var copied));
+        Assert.Equal(LogReadResult.Event, reader.ReadNext(out var first, out var copied));
         Assert.True(log.TryGetPayload(0, first.Prefix, out var inPlace));
 
         Append(log, Kept + 1, Block);
@@ -154,7 +154,7 @@ public sealed class DeliveryLogTests
                     if (counter % 50 == 0) log.Publish();
                 }
                 log.Publish();
-                log.End();
+                log.MarkComplete();
             },
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
@@ -171,7 +171,7 @@ public sealed class DeliveryLogTests
         for (var i = 0; i < 10_000; i++) log.Append(delivery, payload, 1);
         log.Publish();
 
-        var allocated = Allocations.Measure(() =>
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
         {
             for (var i = 0; i < 10_000; i++)
             {
@@ -188,13 +188,13 @@ public sealed class DeliveryLogTests
     {
         var encoder = new EventEncoder(headersOnly: false);
         var log = new DeliveryLog(SmallBufferBytes);
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         log.Append(Delivery(300), Payload(300, 5), 1_000_000_007);
         log.Append(Delivery(301) with { Sender = new NodeId(65535), Level = DeliveryLevel.Safe, Seq = new Seq(ulong.MaxValue), Service = 7 }, [], 1_000_000_008);
         log.Append(Delivery(302), Payload(302, 200), 1_000_000_009);
         log.Publish();
         encoder.AddView(0, 5, new Proto.View { Id = "1.2a.9f3c51d0", Number = 42 });
-        while (reader.ReadNext(out var record, out var payload) == ReadResult.Event) encoder.AddDelivery(record, payload);
+        while (reader.ReadNext(out var record, out var payload) == LogReadResult.Event) encoder.AddDelivery(record, payload);
 
         var response = Proto.SubscribeResponse.Parser.ParseFrom(encoder.Response.Span);
 
@@ -229,7 +229,7 @@ public sealed class DeliveryLogTests
     {
         var encoder = new EventEncoder(headersOnly: true);
         var log = new DeliveryLog(SmallBufferBytes);
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         log.Append(Delivery(1), Payload(1, 50), 1);
         log.Publish();
         reader.ReadNext(out var record, out var payload);
@@ -244,19 +244,19 @@ public sealed class DeliveryLogTests
     private static async Task<long> ReadAllAsync(DeliveryLog log, ulong last)
     {
         long read = 0;
-        var reader = log.ReadFromNow();
+        var reader = log.CreateReaderFromNow();
         while (true)
         {
             switch (reader.ReadNext(out var record, out var payload))
             {
-                case ReadResult.Event:
-                    if (record.Counter != (ulong)record.Position) throw new InvalidOperationException($"counter {record.Counter} at position {record.Position}");
-                    if (!payload.SequenceEqual(Payload(record.Counter, (int)(record.Counter % 100)))) throw new InvalidOperationException($"torn payload at {record.Position}");
+                case LogReadResult.Event:
+                    if (record.CounterOrViewRevision != (ulong)record.Position) throw new InvalidOperationException($"counter {record.CounterOrViewRevision} at position {record.Position}");
+                    if (!payload.SequenceEqual(Payload(record.CounterOrViewRevision, (int)(record.CounterOrViewRevision % 100)))) throw new InvalidOperationException($"torn payload at {record.Position}");
                     read++;
-                    if (record.Counter == last) return read;
+                    if (record.CounterOrViewRevision == last) return read;
                     break;
-                case ReadResult.Overwritten:
-                    reader = log.ReadAfter(log.GetOldestResumablePosition(), out _) ?? log.ReadFromNow();
+                case LogReadResult.Overwritten:
+                    reader = log.TryCreateReaderAfter(log.GetOldestResumablePosition(), out _) ?? log.CreateReaderFromNow();
                     break;
                 default:
                     if (!await reader.WaitAsync(CancellationToken.None)) return read;

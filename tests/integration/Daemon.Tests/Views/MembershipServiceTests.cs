@@ -38,7 +38,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     private StateDirectory _state = null!;   // InitializeAsync sets all six null! fields
     private RingHost _host = null!;
     private CancellationTokenSource _leaving = null!;
-    private readonly UnexpectedErrors _errors = new();
+    private readonly UnexpectedErrorCollector _errors = new();
     private MembershipApi _api = null!;
     private GrpcServer _server = null!;
     private GrpcChannel _channel = null!;
@@ -55,22 +55,22 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         _state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(1, 0xabcdef);
         var states = new NodeStateTracker(self.Id);
-        var observer = new RingObserver(self.Id, incarnation.Short, new RingRecords(_log, _views, _quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), _ => { });
+        var observer = new RingObserver(self.Id, incarnation.ShortId, new RingEventStores(_log, _views, _quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), _receipts, states), _ => { });
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStartOptions(configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1);
+        var start = new NodeStartOptions(configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), null, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1);
         _host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id }, start, new AesGcmSuite(), observer, _state);
 
         var current = new CurrentConfiguration(configuration);
-        var protoViews = new ProtoViews(current);
-        var protoQuorum = new ProtoQuorum(current, protoViews);
+        var protoViews = new ViewProtoMapper(current);
+        var protoQuorum = new QuorumProtoMapper(current, protoViews);
         var report = new StatusResponseBuilder(new DaemonIdentity(current, self, incarnation, AllowFaultInjection: false), protoViews, protoQuorum);
         var status = new RingSnapshotSource<RingSnapshot>(cancel => _host.QueryAsync(ring => RingSnapshot.Capture(ring, states, observer.Metrics, configuration), cancel), TimeProvider.System);
         var problems = new ProblemMonitor(_host, new ProblemRegistry(self.Id, TimeProvider.System), async cancel =>
         {
             var (ring, isFresh) = await status.GetAsync(cancel);
-            return new ProblemFacts(configuration, self, ring, isFresh, _quorumHistory.Current?.State, null, ProcessSample.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
+            return new ProblemFacts(configuration, self, ring, isFresh, _quorumHistory.Current?.State, null, ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
         }, TimeProvider.System);
-        _api = new MembershipApi(_host, _log, _views, _quorumHistory, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax, incarnation.Short, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
+        _api = new MembershipApi(_host, _log, _views, _quorumHistory, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax, incarnation.ShortId, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
         var socket = Path.Combine(_directory.FullName, "api.sock");
         var settings = new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } };
         _server = await GrpcServer.StartAsync(
@@ -78,11 +78,11 @@ public sealed class MembershipServiceTests : IAsyncLifetime
             map =>
             {
                 map.MapGrpcService(_api);
-                map.MapGrpcService(new FaultApi(_host, current, isAllowed: false));
+                map.MapGrpcService(new FaultInjectionApi(_host, current, isAllowed: false));
             },
             CancellationToken.None);
         _channel = UnixChannel.Open(socket, maxReceiveBytes: 64 * 1024 * 1024);
-        await _views.WaitAsync(0, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
+        await _views.WaitForNewerRevisionAsync(0, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
         await _quorumHistory.WaitUntilAsync(() => _quorumHistory.Current is { State.IsQuorate: true }, WaitTimeout);
     }
 
@@ -177,7 +177,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         Assert.Equal(0UL, cut.Resume);
         Assert.Contains("the daemon was restarted", cut.Reason, StringComparison.Ordinal);
         Assert.Contains("Start again from the current view", cut.Reason, StringComparison.Ordinal);
-        Assert.Equal(0, _api.Clients.DisconnectedAsSlow);   // a restart does not count as a slow-client disconnect
+        Assert.Equal(0, _api.StreamStats.DisconnectedAsSlow);   // a restart does not count as a slow-client disconnect
         using var restarted = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = cut.Resume });
         Assert.NotNull((await new EventReader(restarted).NextAsync()).View);
     }
@@ -275,7 +275,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
     [Theory]
     [InlineData(1, ReceiptWindow.QueuedBytesMax)]
-    [InlineData(12, Mailbox.SubmitBytesMax)]
+    [InlineData(12, RingThreadMailbox.SubmitBytesMax)]
     public async Task Senders_wait_at_the_byte_limit_while_the_ring_thread_is_blocked_and_then_continue(int senders, long limit)
     {
         const int Messages = 10;
@@ -291,7 +291,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         await blocked.Task.WaitAsync(WaitTimeout);
 
         var large = new Proto.MulticastRequest { Payloads = { ByteString.CopyFrom(new byte[1024 * 1024]) } };
-        var sending = Enumerable.Range(0, senders).Select(_ => new Sender(Enumerable.Repeat(large, Messages))).ToList();
+        var sending = Enumerable.Range(0, senders).Select(_ => new FakeMulticastClient(Enumerable.Repeat(large, Messages))).ToList();
         var calls = sending.Select(sender => _api.Multicast(sender, sender, sender.Context)).ToList();   // each call runs synchronously until it has to wait
 
         Assert.Equal(limit, _host.QueuedBytes);
@@ -329,7 +329,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     }
 
     /// <summary>A fake Multicast client without a connection. All its requests are available immediately, and it reads receipts without delay.</summary>
-    private sealed class Sender(IEnumerable<Proto.MulticastRequest> requests) : IAsyncStreamReader<Proto.MulticastRequest>, IServerStreamWriter<EncodedResponse>
+    private sealed class FakeMulticastClient(IEnumerable<Proto.MulticastRequest> requests) : IAsyncStreamReader<Proto.MulticastRequest>, IServerStreamWriter<EncodedResponse>
     {
         private readonly IEnumerator<Proto.MulticastRequest> _requests = requests.GetEnumerator();
 

@@ -11,8 +11,8 @@ public sealed class QuorumServiceTests
     [Fact]
     public async Task Quorum_state_names_the_missing_nodes_and_includes_the_matching_view()
     {
-        await using var daemons = await TestDaemons.StartAsync(3);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(3);
+        using var channel = daemons[0].OpenChannel();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
         var allPresent = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 3 });
@@ -34,8 +34,8 @@ public sealed class QuorumServiceTests
     [Fact]
     public async Task Lease_times_are_refreshed_in_each_response_and_are_zero_without_quorum()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(2);
+        using var channel = daemons[0].OpenChannel();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
         var record = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });   // a cluster's first view starts with the oldest protocol version
@@ -58,8 +58,8 @@ public sealed class QuorumServiceTests
     [Fact]
     public async Task Quorum_states_arrive_without_gaps_or_duplicates_and_a_watch_can_resume()
     {
-        await using var daemons = await TestDaemons.StartAsync(2);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(2);
+        using var channel = daemons[0].OpenChannel();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
         var responses = new List<Proto.WatchQuorumResponse>();
@@ -86,8 +86,8 @@ public sealed class QuorumServiceTests
     [Fact]
     public async Task Future_revision_fails_as_out_of_range_and_reports_the_last_revision()
     {
-        await using var daemons = await TestDaemons.StartAsync(1);
-        using var channel = daemons[0].Connect();
+        await using var daemons = await InProcessCluster.StartAsync(1);
+        using var channel = daemons[0].OpenChannel();
         using var watch = new Proto.QuorumService.QuorumServiceClient(channel).WatchQuorum(new Proto.WatchQuorumRequest { AfterRevision = 999 });
 
         var refused = await Assert.ThrowsAsync<RpcException>(() => NextAsync(watch));
@@ -98,7 +98,7 @@ public sealed class QuorumServiceTests
 
     private static async Task<Proto.WatchQuorumResponse> NextAsync(AsyncServerStreamingCall<Proto.WatchQuorumResponse> watch)
     {
-        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit), "the stream ended");
+        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout), "the stream ended");
         return watch.ResponseStream.Current;
     }
 

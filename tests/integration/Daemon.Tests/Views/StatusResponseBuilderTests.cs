@@ -28,13 +28,13 @@ public sealed class StatusResponseBuilderTests
             NodeStates = [(NodeMembershipState.Member, default), (NodeMembershipState.Member, default)],
             Quorum = captured.Quorum with { IsQuorate = isQuorate, WitnessGranted = isGranted },
         };
-        var views = new ProtoViews(current);
-        var quorum = new ProtoQuorum(current, views, () => new Proto.WitnessState { Address = "127.0.0.9:5403", Connected = isConnected, Reason = "why." });
+        var views = new ViewProtoMapper(current);
+        var quorum = new QuorumProtoMapper(current, views, () => new Proto.WitnessState { Address = "127.0.0.9:5403", Connected = isConnected, Reason = "why." });
 
-        var process = ProcessSample.Capture(node.Counters, node.Configuration.KeyFile, node.Path(""));
+        var process = ProcessMetricsSnapshot.Capture(node.Counters, node.Configuration.KeyFile, node.GetFilePath(""));
         var facts = new ProblemFacts(current.Value, node.Identity.Self, snapshot, IsFresh: true, snapshot.Quorum, null, process, quorum);
 
-        var status = new StatusResponseBuilder(node.Identity, views, quorum).Build(snapshot, isFresh: true, null, new ProblemRegistry(new NodeId(1), TimeProvider.System).Update(ProblemDetectors.DetectAll(facts)), default, 0);
+        var status = new StatusResponseBuilder(node.Identity, views, quorum).Build(snapshot, isFresh: true, null, new ProblemRegistry(new NodeId(1), TimeProvider.System).RebuildProblemList(ProblemDetectors.DetectAll(facts)), default, 0);
 
         Assert.Equal((state, trouble), (status.State, status.WitnessTrouble));
     }
@@ -44,7 +44,7 @@ public sealed class StatusResponseBuilderTests
     {
         await using var node = await TelemetryTestNode.StartAsync("quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", nodes: 2);
         var quorumState = (await node.Host.QueryAsync(static ring => ring.Node.Quorum, CancellationToken.None)) with { NodesBlockingUpgrade = [] };
-        string DescribeUpgrade(bool isOlder) => new ProtoQuorum(node.Identity.Configuration, new ProtoViews(node.Identity.Configuration), () => new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder }).DescribePendingUpgrade(quorumState);
+        string DescribeUpgrade(bool isOlder) => new QuorumProtoMapper(node.Identity.Configuration, new ViewProtoMapper(node.Identity.Configuration), () => new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder }).DescribePendingUpgrade(quorumState);
 
         Assert.Equal("", DescribeUpgrade(isOlder: false));
         Assert.StartsWith("the witness 127.0.0.9:5403 runs an older version: upgrade it", DescribeUpgrade(isOlder: true), StringComparison.Ordinal);

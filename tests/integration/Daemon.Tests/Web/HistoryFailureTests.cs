@@ -24,7 +24,7 @@ public class HistoryFailureTests
     {
         var history = new GetHistoryResponse { Events = { new HistoryEvent { Kind = kind, Id = id, Text = "n2 is lost", About = { "web" } } } };
 
-        using var json = JsonDocument.Parse(new PageSerializer(showsReasons: false).SerializeHistory(history));
+        using var json = JsonDocument.Parse(new WebPageJsonSerializer(showsReasons: false).SerializeHistory(history));
 
         Assert.Equal(isFailure, json.RootElement.GetProperty("events")[0].GetProperty("failure").GetBoolean());
     }

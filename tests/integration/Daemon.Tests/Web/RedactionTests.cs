@@ -72,7 +72,7 @@ public sealed class RedactionTests
         await using var node = await TelemetryTestNode.StartAsync($"api: {{ page_shows: {shows}, page_hosts: [cluster.example] }}\n");
         var down = new Problem { Id = "resource-down:db", About = "db", Text = Secret, ToldBy = { 1 } };
         node.GetProblems = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
-        node.Page.DefaultRequestHeaders.Host = host;
+        node.HttpPageClient.DefaultRequestHeaders.Host = host;
 
         var (status, text) = await node.GetAsync("healthz?verbose");
 
@@ -87,7 +87,7 @@ public sealed class RedactionTests
         await using var node = await TelemetryTestNode.StartAsync("api: { page_shows: reasons }\n");
         node.GetProblems = static _ => Task.FromResult<IReadOnlyList<Problem>>(
             [.. ProblemKind.All.Select(static kind => new Problem { Id = $"{kind.Name}:n1", About = "n1", Text = Secret })]);
-        node.Page.DefaultRequestHeaders.Host = "scraper.example";
+        node.HttpPageClient.DefaultRequestHeaders.Host = "scraper.example";
 
         foreach (var path in new[] { "metrics", "livez", "readyz", "healthz" })
         {
@@ -98,9 +98,9 @@ public sealed class RedactionTests
         }
     }
 
-    private static void AssertShownOnlyWithReasons(Func<PageSerializer, string> write)
+    private static void AssertShownOnlyWithReasons(Func<WebPageJsonSerializer, string> write)
     {
-        Assert.Contains(Secret, write(new PageSerializer(showsReasons: true)), StringComparison.Ordinal);
-        Assert.DoesNotContain("hunter2", write(new PageSerializer(showsReasons: false)), StringComparison.Ordinal);
+        Assert.Contains(Secret, write(new WebPageJsonSerializer(showsReasons: true)), StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", write(new WebPageJsonSerializer(showsReasons: false)), StringComparison.Ordinal);
     }
 }

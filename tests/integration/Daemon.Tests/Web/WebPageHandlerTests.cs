@@ -50,7 +50,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         foreach (var path in new[] { "", "live", "whatif?power=1" })
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, path) { Headers = { Host = host } };
-            using var response = await _node.Page.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            using var response = await _node.HttpPageClient.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
 
             Assert.Equal(expected, response.StatusCode);
         }
@@ -59,7 +59,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Page_allows_only_its_own_script_and_never_renders_text_as_html()
     {
-        using var response = await _node.Page.GetAsync(new Uri("", UriKind.Relative));
+        using var response = await _node.HttpPageClient.GetAsync(new Uri("", UriKind.Relative));
         var (page, script) = (await response.Content.ReadAsStringAsync(), (await _node.GetAsync("page.js")).Text);
 
         Assert.Contains("default-src 'none'; script-src 'self'", Assert.Single(response.Headers.GetValues("Content-Security-Policy")), StringComparison.Ordinal);
@@ -70,7 +70,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Behind_a_reverse_proxy_events_are_not_buffered_and_no_path_leaves_the_prefix()
     {
-        using var live = await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead);
+        using var live = await _node.HttpPageClient.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead);
 
         Assert.Equal("no", Assert.Single(live.Headers.GetValues("X-Accel-Buffering")));
         Assert.DoesNotMatch("(href|src)=\"/", (await _node.GetAsync("")).Text);
@@ -80,7 +80,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Snapshot_is_sent_only_on_change_and_heartbeats_only_while_the_ring_thread_responds()
     {
-        using var live = await _node.Page.GetStreamAsync(new Uri("live", UriKind.Relative)).ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
+        using var live = await _node.HttpPageClient.GetStreamAsync(new Uri("live", UriKind.Relative)).ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
         Assert.Equal("shop", (await ExpectEventAsync(live, "picture")).GetProperty("cluster").GetString());
         await ExpectEventAsync(live, "beat");
         await ExpectEventAsync(live, "beat");   // no second snapshot is sent in between
@@ -99,7 +99,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     public async Task Page_without_reasons_hides_the_error_output_of_resources()
     {
         InstallPageHandler(showsReasons: false);
-        using var live = new StreamReader(await _node.Page.GetStreamAsync(new Uri("live", UriKind.Relative)));
+        using var live = new StreamReader(await _node.HttpPageClient.GetStreamAsync(new Uri("live", UriKind.Relative)));
 
         var problems = (await ExpectEventAsync(live, "picture")).GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("text").GetString());
 
@@ -112,7 +112,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         List<HttpResponseMessage> open = [];
         try
         {
-            for (var reader = 0; reader <= WebPageHandler.ReadersMax; reader++) open.Add(await _node.Page.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
+            for (var reader = 0; reader <= WebPageHandler.LiveStreamsMax; reader++) open.Add(await _node.HttpPageClient.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
 
             Assert.Equal([HttpStatusCode.ServiceUnavailable], open.Select(static response => response.StatusCode).Where(static status => status != HttpStatusCode.OK));
             Assert.Equal(HttpStatusCode.OK, (await _node.GetAsync("livez")).Status);
@@ -127,7 +127,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     public async Task What_if_queries_are_answered_and_the_page_is_read_only()
     {
         var (status, body) = await _node.GetAsync("whatif?power=1");
-        using var posted = await _node.Page.PostAsync(new Uri("whatif?power=1", UriKind.Relative), null);
+        using var posted = await _node.HttpPageClient.PostAsync(new Uri("whatif?power=1", UriKind.Relative), null);
 
         Assert.Equal(HttpStatusCode.OK, status);
         Assert.False(JsonDocument.Parse(body).RootElement.GetProperty("quorate").GetBoolean());
@@ -139,11 +139,11 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     private void InstallPageHandler(bool showsReasons)
     {
         var current = _node.Identity.Configuration;
-        var context = new DaemonContext(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new ProtoQuorum(current, new ProtoViews(current)), _node.Counters, _node.Path("state"), NullLogger.Instance);
-        var json = new PageSerializer(showsReasons);
-        var file = new HistoryFile(_node.Path("state"), static () => { });
-        var recorder = new HistoryRecorder(context.Id, current, file, TimeProvider.System);
-        var history = new HistoryModule(recorder, file, _node.Resources.States, static _ => throw new NotSupportedException());
+        var context = new DaemonContext(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new QuorumProtoMapper(current, new ViewProtoMapper(current)), _node.Counters, _node.GetFilePath("state"), NullLogger.Instance);
+        var json = new WebPageJsonSerializer(showsReasons);
+        var file = new HistoryFile(_node.GetFilePath("state"), static () => { });
+        var recorder = new HistoryRecorder(context.LocalNodeId, current, file, TimeProvider.System);
+        var history = new HistoryModule(recorder, file, _node.Resources.StateHistory, static _ => throw new NotSupportedException());
         var source = new PageSnapshotSource(context, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode());
         _node.WebPage = new WebPageHandler(source, new WhatIfApi(context, _node.Resources), history, json, current, _shutdown.Token).TryHandleAsync;
     }

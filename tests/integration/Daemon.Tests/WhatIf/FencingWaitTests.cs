@@ -9,16 +9,16 @@ namespace Membership.Daemon.Tests.WhatIf;
 /// <summary>Tests that the downtime predicted by <c>mbr whatif</c> includes every known wait for fencing.</summary>
 public sealed class FencingWaitTests
 {
-    private static readonly ClusterConfiguration WithoutFencing = new ProblemScenario(2).Facts.Configuration;
+    private static readonly ClusterConfiguration WithoutFencing = new ProblemFactsBuilder(2).Facts.Configuration;
 
     private static readonly ClusterConfiguration TwoNodesWithFencing = WithoutFencing with
     {
         Fencing = WithoutFencing.Fencing with { Delay = TimeSpan.FromSeconds(30) },
-        Nodes = [.. WithoutFencing.Nodes.Select(static node => node with { Fence = [[Device]] })],
+        Nodes = [.. WithoutFencing.Nodes.Select(static node => node with { FencingLevels = [[Device]] })],
     };
 
     private static readonly FencingForecast ByDevice = new(new NodeId(1), ["db"]) { Executor = new NodeId(2) };
-    private static readonly TimeSpan Expiry = FencingWait.LeaseExpiry(TwoNodesWithFencing);
+    private static readonly TimeSpan Expiry = FencingWait.GetTimeUntilLeasesExpire(TwoNodesWithFencing);
 
     private static FenceDevice Device => new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
 

@@ -123,16 +123,16 @@ public sealed class HeuristicsTests : IDisposable
             return process.Start();
         }
 
-        var first = BackgroundProcessStarter.RunAsync(program, Hang, stop.Token);
+        var first = BackgroundProcessStarter.StartProcessAsync(program, Hang, stop.Token);
         await stop.CancelAsync();
         Assert.Null(await first.WaitAsync(TestTimeout));
-        Assert.Null(await BackgroundProcessStarter.RunAsync(program, Hang, CancellationToken.None).WaitAsync(TestTimeout));
+        Assert.Null(await BackgroundProcessStarter.StartProcessAsync(program, Hang, CancellationToken.None).WaitAsync(TestTimeout));
         Assert.Equal(1, starts);
 
         diskResponds.Set();
         Process? later = null;
-        while (later is null) later = await BackgroundProcessStarter.RunAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(TestTimeout);
-        using (later) BackgroundProcessStarter.Kill(later);
+        while (later is null) later = await BackgroundProcessStarter.StartProcessAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(TestTimeout);
+        using (later) BackgroundProcessStarter.KillProcessTree(later);
     }
 
     private Fifo CreateFifo(string name) => new(Path.Combine(_directory.FullName, name));

@@ -25,11 +25,11 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
     public int Port => new Uri(_server!.Addresses.Single()).Port; // set by StartAsync
 
     /// <summary>Starts a fake witness with a certificate from the given CA. Also writes n1.pem, the certificate of node n1 in cluster web, to the same folder.</summary>
-    public static async Task<ScriptedWitness> StartAsync(TestAuthority authority, string folder)
+    public static async Task<ScriptedWitness> StartAsync(TestCertificateAuthority authority, string folder)
     {
-        authority.WriteAuthority(Path.Combine(folder, "ca.pem"));
-        authority.WriteServer(folder, "witness", IPAddress.Loopback);
-        authority.WriteNode(folder, "n1", "web", "n1");
+        authority.WriteCaCertificate(Path.Combine(folder, "ca.pem"));
+        authority.WriteServerCertificate(folder, "witness", IPAddress.Loopback);
+        authority.WriteNodeCertificate(folder, "n1", "web", "n1");
         var files = new TlsFiles { Authorities = Path.Combine(folder, "ca.pem"), Certificate = Path.Combine(folder, "witness.pem"), Key = Path.Combine(folder, "witness.key") };
         var settings = new GrpcServerSettings
         {
@@ -42,7 +42,7 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
     }
 
     /// <summary>Returns the next received request that matches the predicate, skipping the others. Fails on timeout.</summary>
-    public async Task<WitnessRequest> NextAsync(Func<WitnessRequest, bool> isWanted)
+    public async Task<WitnessRequest> NextMatchingRequestAsync(Func<WitnessRequest, bool> isWanted)
     {
         using var limit = new CancellationTokenSource(RequestTimeout);
         while (true)

@@ -25,10 +25,10 @@ public class WitnessConfigurationTests
         Assert.Empty(errors.Errors);
         Assert.Equal("0.0.0.0:5403", configuration?.Listen.ToString());
         Assert.Equal(("/etc/membership/ca.pem", "/keys/witness.key"), (configuration?.Tls.Authorities, configuration?.Tls.Key));
-        Assert.Null(configuration?.CheckServed("db", WitnessAlgorithm.LastManStanding));
-        Assert.Null(configuration?.CheckServed("web", WitnessAlgorithm.FiftyFiftySplit));
-        Assert.NotNull(configuration?.CheckServed("web", WitnessAlgorithm.LastManStanding));
-        Assert.NotNull(configuration?.CheckServed("mail", WitnessAlgorithm.FiftyFiftySplit));
+        Assert.Null(configuration?.GetRejectionReason("db", WitnessAlgorithm.LastManStanding));
+        Assert.Null(configuration?.GetRejectionReason("web", WitnessAlgorithm.FiftyFiftySplit));
+        Assert.NotNull(configuration?.GetRejectionReason("web", WitnessAlgorithm.LastManStanding));
+        Assert.NotNull(configuration?.GetRejectionReason("mail", WitnessAlgorithm.FiftyFiftySplit));
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public class WitnessConfigurationTests
     {
         var configuration = Read("listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new ConfigurationErrorList("witness.yaml"));
 
-        Assert.Null(configuration?.CheckServed("whatever", WitnessAlgorithm.LastManStanding));
+        Assert.Null(configuration?.GetRejectionReason("whatever", WitnessAlgorithm.LastManStanding));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public class WitnessConfigurationTests
         Assert.Equal(("/etc/membership/witness.yaml", "/var/lib/membership-witness"), (line.ConfigFile, line.StateDirectory));
         Assert.Equal("x.yaml", CommandLine.Parse(["--witness", "--config", "x.yaml"]).ConfigFile);
         Assert.Equal("y", CommandLine.Parse(["--state-dir=y", "--witness"]).StateDirectory);
-        Assert.Contains("--node", Assert.Throws<StartException>(() => CommandLine.Parse(["--witness", "--node", "n1"])).Message, StringComparison.Ordinal);
+        Assert.Contains("--node", Assert.Throws<DaemonStartException>(() => CommandLine.Parse(["--witness", "--node", "n1"])).Message, StringComparison.Ordinal);
     }
 
     private static WitnessServerConfiguration? Read(string text, ConfigurationErrorList errors) => WitnessServerConfiguration.Read(errors.File, Encoding.UTF8.GetBytes(text), errors);

@@ -14,9 +14,9 @@ namespace Membership.Daemon.Tests.Witness;
 /// <summary>Tests when a node may treat the witness's votes as granted, and for how long.</summary>
 public class WitnessLeaseTests
 {
-    private const double Lease = 6;
+    private const double LeaseSeconds = 6;
     private readonly WitnessLease _lease = new(
-        new SessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), Settle),
+        new WitnessSessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), SettleTime),
         new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
 
     [Fact]
@@ -24,11 +24,11 @@ public class WitnessLeaseTests
     {
         StartSession(at: 10);
 
-        _lease.OnResponse(At(12), CreateResponse(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(InstantAtSeconds(12), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         Assert.True(_lease.CurrentResponse?.IsGranted);
-        Assert.False(_lease.Expire(At(15.9)));
-        Assert.True(_lease.Expire(At(16)));
+        Assert.False(_lease.DropGrantIfExpired(InstantAtSeconds(15.9)));
+        Assert.True(_lease.DropGrantIfExpired(InstantAtSeconds(16)));
         Assert.Null(_lease.CurrentResponse);
     }
 
@@ -37,7 +37,7 @@ public class WitnessLeaseTests
     {
         StartSession(at: 10);
 
-        Assert.Null(_lease.OnResponse(At(16), CreateResponse(1, 4, WitnessVerdict.Granted)));
+        Assert.Null(_lease.OnResponse(InstantAtSeconds(16), CreateResponse(1, 4, WitnessVerdict.Granted)));
 
         Assert.Null(_lease.CurrentResponse);
     }
@@ -46,38 +46,38 @@ public class WitnessLeaseTests
     public void Renewal_is_due_after_a_third_of_the_lease_and_extends_the_lease()
     {
         StartSession(at: 10);
-        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
-        Assert.Null(_lease.NextReport(At(11.9)));
-        Assert.Equal(2UL, _lease.NextReport(At(12))?.Number);
-        _lease.OnResponse(At(12.1), CreateResponse(2, 4, WitnessVerdict.Granted));
+        Assert.Null(_lease.TakeDueReport(InstantAtSeconds(11.9)));
+        Assert.Equal(2UL, _lease.TakeDueReport(InstantAtSeconds(12))?.Number);
+        _lease.OnResponse(InstantAtSeconds(12.1), CreateResponse(2, 4, WitnessVerdict.Granted));
 
-        Assert.False(_lease.Expire(At(17.9)));
-        Assert.True(_lease.Expire(At(18)));
+        Assert.False(_lease.DropGrantIfExpired(InstantAtSeconds(17.9)));
+        Assert.True(_lease.DropGrantIfExpired(InstantAtSeconds(18)));
     }
 
     [Fact]
     public void Grant_stays_valid_until_the_lease_expires_when_the_session_is_lost()
     {
         StartSession(at: 10);
-        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         _lease.EndSession();
 
         Assert.True(_lease.CurrentResponse?.IsGranted);
-        Assert.True(_lease.Expire(At(16)));
+        Assert.True(_lease.DropGrantIfExpired(InstantAtSeconds(16)));
     }
 
     [Fact]
     public void Refused_response_ends_the_grant_immediately_but_a_wait_response_does_not()
     {
         StartSession(at: 10);
-        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
-        _lease.OnResponse(At(10.2), CreateResponse(1, 4, WitnessVerdict.Wait));
+        _lease.OnResponse(InstantAtSeconds(10.2), CreateResponse(1, 4, WitnessVerdict.Wait));
         Assert.True(_lease.CurrentResponse?.IsGranted);
 
-        _lease.OnResponse(At(10.3), CreateResponse(1, 4, WitnessVerdict.Refused));
+        _lease.OnResponse(InstantAtSeconds(10.3), CreateResponse(1, 4, WitnessVerdict.Refused));
         Assert.False(_lease.CurrentResponse?.IsGranted);
     }
 
@@ -85,13 +85,13 @@ public class WitnessLeaseTests
     public void New_view_ends_the_old_grant_and_triggers_an_immediate_report()
     {
         StartSession(at: 10);
-        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
-        Assert.True(_lease.Observe(CreateObservation(8, 11)));
+        Assert.True(_lease.RecordObservation(CreateObservation(8, 11)));
 
         Assert.Null(_lease.CurrentResponse);
-        Assert.Equal(8UL, _lease.NextReport(At(10.2))?.Ring.Sequence);
-        _lease.OnResponse(At(10.3), CreateResponse(1, 4, WitnessVerdict.Granted));
+        Assert.Equal(8UL, _lease.TakeDueReport(InstantAtSeconds(10.2))?.Ring.Sequence);
+        _lease.OnResponse(InstantAtSeconds(10.3), CreateResponse(1, 4, WitnessVerdict.Granted));
         Assert.Null(_lease.CurrentResponse);
     }
 
@@ -100,9 +100,9 @@ public class WitnessLeaseTests
     {
         StartSession(at: 10);
 
-        Assert.NotNull(_lease.OnResponse(At(11), CreateResponse(2, 4, WitnessVerdict.Granted)));
-        Assert.NotNull(_lease.OnResponse(At(11), CreateResponse(1, 8, WitnessVerdict.Granted)));
-        Assert.NotNull(_lease.OnResponse(At(11), CreateResponse(1, 4, (WitnessVerdict)9)));
+        Assert.NotNull(_lease.OnResponse(InstantAtSeconds(11), CreateResponse(2, 4, WitnessVerdict.Granted)));
+        Assert.NotNull(_lease.OnResponse(InstantAtSeconds(11), CreateResponse(1, 8, WitnessVerdict.Granted)));
+        Assert.NotNull(_lease.OnResponse(InstantAtSeconds(11), CreateResponse(1, 4, (WitnessVerdict)9)));
         Assert.Null(_lease.CurrentResponse);
     }
 
@@ -113,31 +113,31 @@ public class WitnessLeaseTests
         var response = CreateResponse(1, 4, WitnessVerdict.Granted);
         response.LeaseMs = uint.MaxValue;
 
-        _lease.OnResponse(At(10.1), response);
+        _lease.OnResponse(InstantAtSeconds(10.1), response);
 
-        Assert.True(_lease.Expire(At(16)));
+        Assert.True(_lease.DropGrantIfExpired(InstantAtSeconds(16)));
     }
 
     [Fact]
     public void Report_lists_the_view_members_and_the_total_votes()
     {
         StartSession(at: 10);
-        var report = _lease.NextReport(At(20));
+        var report = _lease.TakeDueReport(InstantAtSeconds(20));
 
         Assert.NotNull(report);
         Assert.Equal((2UL, 2), (report.TotalVotes, report.Members.Count));
-        Assert.NotNull(WitnessCodec.FromProto(report, new SessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), Settle), out _));
+        Assert.NotNull(WitnessCodec.FromProto(report, new WitnessSessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), SettleTime), out _));
     }
 
     [Fact]
     public void Newly_persisted_voting_number_is_reported_immediately()
     {
         StartSession(at: 10);
-        Assert.Null(_lease.NextReport(At(10.1)));
+        Assert.Null(_lease.TakeDueReport(InstantAtSeconds(10.1)));
 
-        Assert.False(_lease.Observe(CreateObservation(4, 11, 21) with { VotingNumber = 5 }));
+        Assert.False(_lease.RecordObservation(CreateObservation(4, 11, 21) with { VotingConfigurationNumber = 5 }));
 
-        Assert.Equal(5UL, _lease.NextReport(At(10.2))?.Terms);
+        Assert.Equal(5UL, _lease.TakeDueReport(InstantAtSeconds(10.2))?.Terms);
     }
 
     [Fact]
@@ -147,29 +147,29 @@ public class WitnessLeaseTests
         var response = CreateResponse(1, 4, WitnessVerdict.Refused);
         response.Terms = 7;
 
-        _lease.OnResponse(At(10.1), response);
-        Assert.Equal(7UL, _lease.VotingNumber);
+        _lease.OnResponse(InstantAtSeconds(10.1), response);
+        Assert.Equal(7UL, _lease.VotingConfigurationNumber);
 
         _lease.EndSession();
-        _lease.BeginSession(At(11)); // the witness may have restarted without its saved state
-        Assert.Equal(0UL, _lease.VotingNumber);
+        _lease.BeginSession(InstantAtSeconds(11)); // the witness may have restarted without its saved state
+        Assert.Equal(0UL, _lease.VotingConfigurationNumber);
     }
 
     [Fact]
     public void Changed_settings_apply_to_later_requests_and_leave_the_current_grant_valid()
     {
         StartSession(at: 10);
-        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         _lease.UpdateSettings(
-            new SessionHello(new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease / 2), Settle), new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
+            new WitnessSessionHello(new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds / 2), SettleTime), new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
 
-        Assert.Equal(TimeSpan.FromSeconds(5), _lease.Remaining(At(11)));
-        Assert.Null(_lease.NextReport(At(11))); // no report is sent on the session that has ended
-        _lease.BeginSession(At(11));
-        Assert.Equal(3UL, _lease.NextReport(At(11))?.TotalVotes);
-        _lease.OnResponse(At(11.1), CreateResponse(1, 4, WitnessVerdict.Granted));
-        Assert.Equal(TimeSpan.FromSeconds(Lease / 2), _lease.Remaining(At(11)));
+        Assert.Equal(TimeSpan.FromSeconds(5), _lease.GetRemainingTime(InstantAtSeconds(11)));
+        Assert.Null(_lease.TakeDueReport(InstantAtSeconds(11))); // no report is sent on the session that has ended
+        _lease.BeginSession(InstantAtSeconds(11));
+        Assert.Equal(3UL, _lease.TakeDueReport(InstantAtSeconds(11))?.TotalVotes);
+        _lease.OnResponse(InstantAtSeconds(11.1), CreateResponse(1, 4, WitnessVerdict.Granted));
+        Assert.Equal(TimeSpan.FromSeconds(LeaseSeconds / 2), _lease.GetRemainingTime(InstantAtSeconds(11)));
     }
 
     [Theory]
@@ -178,26 +178,26 @@ public class WitnessLeaseTests
     [InlineData(0.5, 0.1, 1)]
     [InlineData(300, 180, 360)]
     public void Lease_equals_the_timeout_but_covers_at_least_two_settling_times(double timeout, double settle, double lease) =>
-        Assert.Equal(TimeSpan.FromSeconds(lease), WitnessSetup.LeaseOf(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(settle)));
+        Assert.Equal(TimeSpan.FromSeconds(lease), WitnessSetup.ComputeLeaseDuration(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(settle)));
 
     private static WireAnswer CreateResponse(ulong number, ulong ring, WitnessVerdict verdict) => new()
     {
         Number = number,
-        Ring = WitnessCodec.ConvertRing(RingOf(ring, ring == 4 ? [11, 21] : [11])),
+        Ring = WitnessCodec.ConvertRing(CreateRingId(ring, ring == 4 ? [11, 21] : [11])),
         Verdict = verdict,
         Epoch = 3,
-        LeaseMs = (uint)(Lease * 1000),
-        HoldMs = (uint)((Lease + Settle.TotalSeconds) * 1200),
+        LeaseMs = (uint)(LeaseSeconds * 1000),
+        HoldMs = (uint)((LeaseSeconds + SettleTime.TotalSeconds) * 1200),
         Reason = "because",
     };
 
     private static ViewObservation CreateObservation(ulong sequence, params int[] members) =>
-        new(new View(ViewId.Regular(RingOf(sequence, members)), Identities(members), null, [], []), false, null);
+        new(new View(ViewId.Regular(CreateRingId(sequence, members)), CreateViewMembers(members), null, [], []), false, null);
 
     private void StartSession(double at)
     {
-        _lease.Observe(CreateObservation(4, 11, 21));
-        _lease.BeginSession(At(at));
-        Assert.Equal(1UL, _lease.NextReport(At(at))?.Number);
+        _lease.RecordObservation(CreateObservation(4, 11, 21));
+        _lease.BeginSession(InstantAtSeconds(at));
+        Assert.Equal(1UL, _lease.TakeDueReport(InstantAtSeconds(at))?.Number);
     }
 }

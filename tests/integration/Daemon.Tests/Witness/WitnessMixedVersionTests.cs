@@ -15,8 +15,8 @@ namespace Membership.Daemon.Tests.Witness;
 /// <remarks>An older daemon does not report its link_down and treats a grant as valid for the full lease. An older witness does not report its hold time (how long it reserves a grant), which is 1.01 x lease + settling time.</remarks>
 public class WitnessMixedVersionTests
 {
-    private const double Lease = 10;
-    private const double SettleTime = 2.2;
+    private const double LeaseSeconds = 10;
+    private const double SettleSeconds = 2.2;
     private const double ClockFactor = 1.2;
 
     [Theory]
@@ -25,21 +25,21 @@ public class WitnessMixedVersionTests
     [InlineData(100u, 0.05)]
     public void Witness_waits_half_of_link_down_for_a_dead_node_whether_or_not_daemons_report_it(uint linkDown, double wait)
     {
-        var cluster = new WitnessCluster(At(0), null);
+        var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         foreach (var member in new[] { 11, 21 })
         {
-            Assert.Null(cluster.Connect(At(100), (ulong)member, DecodedHello(member, linkDown)));
-            Assert.Null(cluster.Report(At(100), (ulong)member, 1, CreateReport(member, RingOf(4, 11, 21), 2, 11, 21), 0));
+            Assert.Null(cluster.OpenSession(InstantAtSeconds(100), (ulong)member, DecodedHello(member, linkDown)));
+            Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(100), (ulong)member, 1, CreateReport(member, CreateRingId(4, 11, 21), 2, 11, 21), 0));
         }
 
-        Assert.All(cluster.Evaluate(At(100), out _), response => Assert.Equal(Verdict.Granted, response.Verdict));
+        Assert.All(cluster.Evaluate(InstantAtSeconds(100), out _), response => Assert.Equal(VoteDecision.Granted, response.Verdict));
 
         // Node 1, which the tie-breaker prefers, loses power. It sends no more reports, but its session stays open.
-        Assert.Null(cluster.Report(At(101), 21, 2, CreateReport(21, RingOf(8, 21), 2, 21), 0));
-        Assert.Equal(Verdict.Wait, cluster.Evaluate(At(101), out _).Single(response => response.Session == 21).Verdict);
+        Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(101), 21, 2, CreateReport(21, CreateRingId(8, 21), 2, 21), 0));
+        Assert.Equal(VoteDecision.Wait, cluster.Evaluate(InstantAtSeconds(101), out _).Single(response => response.Session == 21).Verdict);
 
-        Assert.Equal(At(101) + TimeSpan.FromSeconds(wait), cluster.NextDeadline);
-        Assert.Equal(Verdict.Granted, cluster.Evaluate(cluster.NextDeadline, out _).Single(response => response.Session == 21).Verdict);
+        Assert.Equal(InstantAtSeconds(101) + TimeSpan.FromSeconds(wait), cluster.NextDeadline);
+        Assert.Equal(VoteDecision.Granted, cluster.Evaluate(cluster.NextDeadline, out _).Single(response => response.Session == 21).Verdict);
     }
 
     [Theory]
@@ -48,54 +48,54 @@ public class WitnessMixedVersionTests
     [InlineData(false, true)]
     public void Witness_reserves_a_grant_longer_than_the_node_uses_it_in_every_version_mix(bool isDaemonOld, bool isWitnessOld)
     {
-        var hold = isWitnessOld ? (Lease * 1.01) + SettleTime : WitnessCluster.HoldTimeOf(DecodedHello(11, 0)).TotalSeconds;
+        var hold = isWitnessOld ? (LeaseSeconds * 1.01) + SettleSeconds : WitnessClusterState.GetVoteWithholdTime(DecodedHello(11, 0)).TotalSeconds;
 
-        var validSeconds = isDaemonOld ? Lease : GrantValiditySeconds(isWitnessOld ? 0 : (uint)(hold * 1000));
+        var validSeconds = isDaemonOld ? LeaseSeconds : GrantValiditySeconds(isWitnessOld ? 0 : (uint)(hold * 1000));
 
-        Assert.True((validSeconds + SettleTime) * ClockFactor <= hold + 0.001, $"the node uses the grant for {validSeconds} s, and the witness reserves it for {hold} s");
-        Assert.True(validSeconds > Lease * 2 / 3, $"a grant that is valid for {validSeconds} s does not survive one lost renewal");
+        Assert.True((validSeconds + SettleSeconds) * ClockFactor <= hold + 0.001, $"the node uses the grant for {validSeconds} s, and the witness reserves it for {hold} s");
+        Assert.True(validSeconds > LeaseSeconds * 2 / 3, $"a grant that is valid for {validSeconds} s does not survive one lost renewal");
     }
 
     [Fact]
     public void Grant_saved_by_an_older_witness_also_gets_the_clock_drift_margin()
     {
-        var record = new GrantRecord(7, RingOf(4, 11), Identities(11), TimeSpan.FromSeconds((Lease * 1.01) + SettleTime));
-        var cluster = new WitnessCluster(At(0), record);
-        Assert.Null(cluster.Connect(At(5), 2, DecodedHello(21, 0)));
-        Assert.Null(cluster.Report(At(5), 2, 1, CreateReport(21, RingOf(8, 21), 2, 21), 0));
+        var record = new PersistedWitnessGrant(7, CreateRingId(4, 11), CreateViewMembers(11), TimeSpan.FromSeconds((LeaseSeconds * 1.01) + SettleSeconds));
+        var cluster = new WitnessClusterState(InstantAtSeconds(0), record);
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(5), 2, DecodedHello(21, 0)));
+        Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(5), 2, 1, CreateReport(21, CreateRingId(8, 21), 2, 21), 0));
 
-        cluster.Evaluate(At(5), out _);
+        cluster.Evaluate(InstantAtSeconds(5), out _);
 
-        Assert.Equal(At(14.64), cluster.NextDeadline); // lease plus settling time, plus 20 %
+        Assert.Equal(InstantAtSeconds(14.64), cluster.NextDeadline); // lease plus settling time, plus 20 %
     }
 
     /// <summary>Returns a node's hello message as the witness decodes it. A <paramref name="linkDown"/> of 0 simulates an older daemon.</summary>
-    private static SessionHello DecodedHello(int member, uint linkDown)
+    private static WitnessSessionHello DecodedHello(int member, uint linkDown)
     {
         var wire = WitnessCodec.ToProto(Hello(member), "web", "n1");
         wire.LinkDownMs = linkDown;
         return WitnessCodec.FromProto(wire, out _) ?? throw new InvalidOperationException("a valid hello message was rejected");
     }
 
-    private static SessionHello Hello(int member) => new(
-        new NodeId((ushort)(member / 10)), (ulong)member, "0123456789abcdef", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), TimeSpan.FromSeconds(SettleTime));
+    private static WitnessSessionHello Hello(int member) => new(
+        new NodeId((ushort)(member / 10)), (ulong)member, "0123456789abcdef", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), TimeSpan.FromSeconds(SettleSeconds));
 
     /// <summary>Returns the number of seconds for which a node treats a grant as valid. A <paramref name="hold"/> of 0 simulates an older witness.</summary>
     private static double GrantValiditySeconds(uint hold)
     {
         var lease = new WitnessLease(Hello(11), new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
-        lease.Observe(new ViewObservation(new View(ViewId.Regular(RingOf(4, 11)), Identities(11), null, [], []), false, null));
-        lease.BeginSession(At(100));
-        Assert.NotNull(lease.NextReport(At(100)));
-        Assert.Null(lease.OnResponse(At(100), new WireAnswer
+        lease.RecordObservation(new ViewObservation(new View(ViewId.Regular(CreateRingId(4, 11)), CreateViewMembers(11), null, [], []), false, null));
+        lease.BeginSession(InstantAtSeconds(100));
+        Assert.NotNull(lease.TakeDueReport(InstantAtSeconds(100)));
+        Assert.Null(lease.OnResponse(InstantAtSeconds(100), new WireAnswer
         {
             Number = 1,
-            Ring = WitnessCodec.ConvertRing(RingOf(4, 11)),
+            Ring = WitnessCodec.ConvertRing(CreateRingId(4, 11)),
             Verdict = WitnessVerdict.Granted,
             Epoch = 3,
-            LeaseMs = (uint)(Lease * 1000),
+            LeaseMs = (uint)(LeaseSeconds * 1000),
             HoldMs = hold,
         }));
-        return lease.Remaining(At(100)).TotalSeconds;
+        return lease.GetRemainingTime(InstantAtSeconds(100)).TotalSeconds;
     }
 }

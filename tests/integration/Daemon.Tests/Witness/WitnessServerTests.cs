@@ -5,7 +5,7 @@ using Grpc.Core;
 using Membership.Daemon.Witness.Server;
 using Membership.Quorum;
 using Membership.V1;
-using static Membership.Daemon.Tests.Witness.WitnessServerHost;
+using static Membership.Daemon.Tests.Witness.TestWitnessServer;
 using WitnessAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
@@ -19,12 +19,12 @@ public sealed class WitnessServerTests
     public async Task Authenticated_node_gets_the_votes_after_the_startup_wait_for_unknown_grants()
     {
         await using var witness = await StartAsync();
-        using var session = OpenSession(witness, "n1", Hello());
+        using var session = OpenSession(witness, "n1", CreateHello());
 
         var responses = new List<WitnessAnswer>();
         for (ulong number = 1; responses.Count == 0 || responses[^1].Verdict != WitnessVerdict.Granted; number++)
         {
-            await session.RequestStream.WriteAsync(new WitnessRequest { Report = Report(number) });
+            await session.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(number) });
             responses.Add(await NextResponseAsync(session));
             await Task.Delay(100);
         }
@@ -39,13 +39,13 @@ public sealed class WitnessServerTests
         await using var witness = await StartAsync();
         witness.MakeStateUnreadable("other");
         using var refused = witness.Connect(witness.IssueCertificate("other", "n1")).Session();
-        var hello = Hello();
+        var hello = CreateHello();
         hello.Cluster = "other";
         await refused.RequestStream.WriteAsync(new WitnessRequest { Hello = hello });
 
         var refusal = await ReadUntilErrorAsync(refused);
-        using var session = OpenSession(witness, "n1", Hello());
-        await session.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
+        using var session = OpenSession(witness, "n1", CreateHello());
+        await session.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
 
         Assert.Contains("cluster-other.0", refusal.Status.Detail, StringComparison.Ordinal);
         Assert.Equal(WitnessVerdict.Wait, (await NextResponseAsync(session)).Verdict);
@@ -58,7 +58,7 @@ public sealed class WitnessServerTests
     {
         await using var witness = await StartAsync();
         using var session = witness.Connect(witness.IssueCertificate(cluster, node)).Session();
-        await session.RequestStream.WriteAsync(new WitnessRequest { Hello = Hello(1, claimed) });
+        await session.RequestStream.WriteAsync(new WitnessRequest { Hello = CreateHello(1, claimed) });
 
         var refusal = await ReadUntilErrorAsync(session);
 
@@ -74,7 +74,7 @@ public sealed class WitnessServerTests
 
         var refusal = await Assert.ThrowsAsync<RpcException>(async () =>
         {
-            await session.RequestStream.WriteAsync(new WitnessRequest { Hello = Hello() });
+            await session.RequestStream.WriteAsync(new WitnessRequest { Hello = CreateHello() });
             while (await session.ResponseStream.MoveNext(CancellationToken.None))
             {
             }
@@ -95,7 +95,7 @@ public sealed class WitnessServerTests
     public async Task Cluster_is_rejected_if_it_requests_another_algorithm_than_the_witness_allows()
     {
         await using var witness = await StartAsync(new WitnessedCluster("db", null), new WitnessedCluster(Cluster, WitnessAlgorithm.LastManStanding));
-        using var session = OpenSession(witness, "n1", Hello());
+        using var session = OpenSession(witness, "n1", CreateHello());
 
         var refusal = await ReadUntilErrorAsync(session);
 
@@ -124,7 +124,7 @@ public sealed class WitnessServerTests
     public async Task Invalid_hello_is_rejected_with_the_name_of_the_invalid_field(string expectedText, Action<WitnessHello> corrupt)
     {
         await using var witness = await StartAsync();
-        var hello = Hello();
+        var hello = CreateHello();
         corrupt(hello);
         using var session = OpenSession(witness, "n1", hello);
 
@@ -154,14 +154,14 @@ public sealed class WitnessServerTests
     public async Task Invalid_report_ends_only_its_own_session(Action<WitnessReport> corrupt)
     {
         await using var witness = await StartAsync();
-        using var good = OpenSession(witness, "n2", Hello(2, "n2"));
-        using var bad = OpenSession(witness, "n1", Hello());
-        var report = Report(1);
+        using var good = OpenSession(witness, "n2", CreateHello(2, "n2"));
+        using var bad = OpenSession(witness, "n1", CreateHello());
+        var report = CreateReport(1);
         corrupt(report);
         await bad.RequestStream.WriteAsync(new WitnessRequest { Report = report });
 
         Assert.Equal(StatusCode.InvalidArgument, (await ReadUntilErrorAsync(bad)).StatusCode);
-        await good.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1, 2) });
+        await good.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1, 2) });
         Assert.Equal(1UL, (await NextResponseAsync(good)).Number);
     }
 
@@ -170,11 +170,11 @@ public sealed class WitnessServerTests
     {
         await using var witness = await StartAsync();
         using var first = witness.Connect(witness.IssueCertificate(Cluster, "n1")).Session();
-        await first.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
+        await first.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
         Assert.Equal(StatusCode.InvalidArgument, (await ReadUntilErrorAsync(first)).StatusCode);
 
-        using var second = OpenSession(witness, "n1", Hello());
-        await second.RequestStream.WriteAsync(new WitnessRequest { Hello = Hello() });
+        using var second = OpenSession(witness, "n1", CreateHello());
+        await second.RequestStream.WriteAsync(new WitnessRequest { Hello = CreateHello() });
         Assert.Equal(StatusCode.InvalidArgument, (await ReadUntilErrorAsync(second)).StatusCode);
     }
 
@@ -182,12 +182,12 @@ public sealed class WitnessServerTests
     public async Task A_newer_session_of_a_node_ends_the_older_one()
     {
         await using var witness = await StartAsync();
-        using var older = OpenSession(witness, "n1", Hello());
-        await older.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
+        using var older = OpenSession(witness, "n1", CreateHello());
+        await older.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
         await NextResponseAsync(older);
 
-        using var newer = OpenSession(witness, "n1", Hello());
-        await newer.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
+        using var newer = OpenSession(witness, "n1", CreateHello());
+        await newer.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
         await NextResponseAsync(newer);
 
         Assert.Equal(StatusCode.Aborted, (await ReadUntilErrorAsync(older)).StatusCode);
@@ -197,11 +197,11 @@ public sealed class WitnessServerTests
     public async Task Node_that_exceeds_the_rate_limit_is_disconnected_and_other_nodes_are_served()
     {
         await using var witness = await StartAsync();
-        using var good = OpenSession(witness, "n2", Hello(2, "n2"));
-        using var flood = OpenSession(witness, "n1", Hello());
+        using var good = OpenSession(witness, "n2", CreateHello(2, "n2"));
+        using var flood = OpenSession(witness, "n1", CreateHello());
         try
         {
-            for (ulong number = 1; number <= 10_000; number++) await flood.RequestStream.WriteAsync(new WitnessRequest { Report = Report(number) });
+            for (ulong number = 1; number <= 10_000; number++) await flood.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(number) });
         }
         catch (Exception ended) when (ended is RpcException or InvalidOperationException)
         {
@@ -209,7 +209,7 @@ public sealed class WitnessServerTests
         }
 
         Assert.Equal(StatusCode.ResourceExhausted, (await ReadUntilErrorAsync(flood)).StatusCode);
-        await good.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1, 2) });
+        await good.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1, 2) });
         Assert.Equal(1UL, (await NextResponseAsync(good)).Number);
     }
 
@@ -218,7 +218,7 @@ public sealed class WitnessServerTests
     {
         await using var witness = await StartAsync();
         using var session = witness.Connect(witness.IssueCertificate(Cluster, "n1")).Session();
-        var hello = Hello();
+        var hello = CreateHello();
         hello.Cluster = new string('x', 1 << 20);
         try
         {
@@ -246,12 +246,12 @@ public sealed class WitnessServerTests
             await socket.SendAsync(bytes);
         }
 
-        using var session = OpenSession(witness, "n1", Hello());
-        await session.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
+        using var session = OpenSession(witness, "n1", CreateHello());
+        await session.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
         Assert.Equal(1UL, (await NextResponseAsync(session)).Number);
     }
 
-    private static AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> OpenSession(WitnessServerHost witness, string node, WitnessHello hello)
+    private static AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> OpenSession(TestWitnessServer witness, string node, WitnessHello hello)
     {
         var session = witness.Connect(witness.IssueCertificate(Cluster, node)).Session();
         session.RequestStream.WriteAsync(new WitnessRequest { Hello = hello }).Wait(ResponseTimeout);
@@ -277,7 +277,7 @@ public sealed class WitnessServerTests
         });
     }
 
-    private static async Task<bool> CanConnectWithoutCertificateAsync(WitnessServerHost witness, SslProtocols protocol)
+    private static async Task<bool> CanConnectWithoutCertificateAsync(TestWitnessServer witness, SslProtocols protocol)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync("127.0.0.1", witness.Port);

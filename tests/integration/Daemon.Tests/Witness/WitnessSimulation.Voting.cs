@@ -14,19 +14,19 @@ internal sealed partial class WitnessSimulation
     public string? VotingViolation { get; private set; }
 
     /// <summary>The number of voting configuration changes that were committed.</summary>
-    public int CommittedChanges { get; private set; }
+    public int CommittedVotingChangeCount { get; private set; }
 
     private void AdvanceVotingChanges()
     {
         foreach (var ring in _nodes.Where(node => node.IsUp && node.Ring is not null).Select(node => node.Ring!).Distinct()) // the Where clause excludes null
         {
-            Node[] members = [.. _nodes.Where(node => node.IsUp && node.Ring == ring)];
+            SimulatedNode[] members = [.. _nodes.Where(node => node.IsUp && node.Ring == ring)];
             if (members.Length < ring.Members.Count) continue;
             if (!ring.IsSynchronized) MergeVotingNumbers(ring, members);
             var voters = members.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }).ToArray();
             if (voters.Length == 0) continue;
-            if (ring.Proposed == 0 && OccursRandomly(0.3)) Propose(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch)); // every voter has a current response
-            else if (ring.Proposed != 0 && members.All(node => node.VotingNumber >= ring.Proposed) && voters.Any(node => node.Lease!.VotingNumber >= ring.Proposed)) CommitVotingChange(ring);
+            if (ring.ProposedVotingNumber == 0 && OccursRandomly(0.3)) ProposeVotingChange(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch)); // every voter has a current response
+            else if (ring.ProposedVotingNumber != 0 && members.All(node => node.VotingNumber >= ring.ProposedVotingNumber) && voters.Any(node => node.Lease!.VotingConfigurationNumber >= ring.ProposedVotingNumber)) CommitVotingChange(ring);
         }
 
         foreach (var node in _nodes.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }))
@@ -36,25 +36,25 @@ internal sealed partial class WitnessSimulation
         }
     }
 
-    private void MergeVotingNumbers(RingView ring, Node[] members)
+    private void MergeVotingNumbers(RingView ring, SimulatedNode[] members)
     {
         ring.IsSynchronized = true;
         PersistVotingNumber(members, members.Max(node => node.VotingNumber));
     }
 
-    private void Propose(RingView ring, Node[] members, ulong grant)
+    private void ProposeVotingChange(RingView ring, SimulatedNode[] members, ulong grant)
     {
-        ring.Proposed = Math.Max(members.Max(node => Math.Max(node.VotingNumber, node.Lease!.VotingNumber)), grant << VotingConfiguration.GrantNumberShift) + 1; // running nodes have a lease
-        PersistVotingNumber(members, ring.Proposed);
+        ring.ProposedVotingNumber = Math.Max(members.Max(node => Math.Max(node.VotingNumber, node.Lease!.VotingConfigurationNumber)), grant << VotingConfiguration.GrantNumberShift) + 1; // running nodes have a lease
+        PersistVotingNumber(members, ring.ProposedVotingNumber);
     }
 
     private void CommitVotingChange(RingView ring)
     {
-        (_committedVotingNumber, ring.Proposed) = (ring.Proposed, 0);
-        CommittedChanges++;
+        (_committedVotingNumber, ring.ProposedVotingNumber) = (ring.ProposedVotingNumber, 0);
+        CommittedVotingChangeCount++;
     }
 
-    private void PersistVotingNumber(Node[] members, ulong votingNumber)
+    private void PersistVotingNumber(SimulatedNode[] members, ulong votingNumber)
     {
         foreach (var node in members)
         {
@@ -63,10 +63,10 @@ internal sealed partial class WitnessSimulation
         }
     }
 
-    private static void OnVotingNumberPersisted(Node node, ulong incarnation, ulong votingNumber)
+    private static void OnVotingNumberPersisted(SimulatedNode node, ulong incarnation, ulong votingNumber)
     {
         if (!node.IsUp || node.Incarnation != incarnation || node.VotingNumber >= votingNumber) return;
         node.VotingNumber = votingNumber;
-        if (node.Observation is { } seen) node.Lease!.Observe(node.Observation = seen with { VotingNumber = votingNumber }); // a running node has a lease
+        if (node.Observation is { } seen) node.Lease!.RecordObservation(node.Observation = seen with { VotingConfigurationNumber = votingNumber }); // a running node has a lease
     }
 }

@@ -18,23 +18,23 @@ internal sealed partial class WitnessSimulation
 {
     private const double StepSeconds = 0.02;
     private const double RunSeconds = 90;
-    private const double CalmSeconds = 40;
+    private const double FaultFreeSeconds = 40;
     private const double SettleSeconds = 2;
     private const double LeaseSeconds = 6;
     private const double LongLeaseSeconds = 9;
     private const int TickSteps = 5;
 
     /// <summary>The maximum rate at which chrony slews a clock, in either direction.</summary>
-    private const double SlewMax = 1.0 / 12;
+    private const double MaxClockSlewRate = 1.0 / 12;
 
     private readonly Random _random;
     private readonly bool _losesDisk;
-    private readonly Node[] _nodes;
+    private readonly SimulatedNode[] _nodes;
     private readonly WitnessAlgorithm _algorithm;
     private readonly List<GrantPeriod> _grantPeriods = [];
     private readonly List<(double At, Action Deliver)> _inFlight = [];
-    private GrantRecord? _disk;
-    private WitnessCluster? _witness;
+    private PersistedWitnessGrant? _disk;
+    private WitnessClusterState? _witness;
     private double _witnessStarted;
     private double _witnessRate = 1;
     private ulong _sequence = 1;
@@ -50,7 +50,7 @@ internal sealed partial class WitnessSimulation
     {
         _losesDisk = losesDisk;
         _random = new Random(seed);
-        _nodes = [.. Enumerable.Range(1, _random.Next(2, 6)).Select(id => new Node((ushort)id))];
+        _nodes = [.. Enumerable.Range(1, _random.Next(2, 6)).Select(id => new SimulatedNode((ushort)id))];
         _algorithm = _random.Next(2) == 0 ? WitnessAlgorithm.FiftyFiftySplit : WitnessAlgorithm.LastManStanding;
         foreach (var node in _nodes) StartNode(node);
         StartWitness();
@@ -60,7 +60,7 @@ internal sealed partial class WitnessSimulation
 
     public string? EpochViolation { get; private set; }
 
-    public int Grants { get; private set; }
+    public int GrantCount { get; private set; }
 
     public bool AnyNodeHasGrant => _nodes.Any(node => node.Lease?.CurrentResponse is { IsGranted: true });
 
@@ -81,7 +81,7 @@ internal sealed partial class WitnessSimulation
         }
 
         FormPartitions([_nodes]);
-        var end = _now + CalmSeconds;
+        var end = _now + FaultFreeSeconds;
         while (_now < end) Step();
     }
 
@@ -103,11 +103,11 @@ internal sealed partial class WitnessSimulation
 
     private Instant WitnessNow => new((long)((_now - _witnessStarted) * _witnessRate * 1e9));
 
-    private Instant NodeNow(Node node) => new((long)(((_now * node.ClockRate) + node.ClockOffset) * 1e9));
+    private Instant NodeNow(SimulatedNode node) => new((long)(((_now * node.ClockRate) + node.ClockOffset) * 1e9));
 
     private bool OccursRandomly(double perSecond) => _random.NextDouble() < perSecond * StepSeconds;
 
-    private double RandomRate() => 1 + (((_random.NextDouble() * 2) - 1) * SlewMax);
+    private double RandomClockRate() => 1 + (((_random.NextDouble() * 2) - 1) * MaxClockSlewRate);
 
     private void InjectFaults()
     {
@@ -129,43 +129,43 @@ internal sealed partial class WitnessSimulation
     {
         if (_random.Next(3) == 0 && _losesDisk) _disk = null;
         _witnessStarted = _now;
-        _witnessRate = RandomRate();
-        _witness = new WitnessCluster(new Instant(0), _disk);
+        _witnessRate = RandomClockRate();
+        _witness = new WitnessClusterState(new Instant(0), _disk);
         foreach (var node in _nodes.Where(node => node.Session is not null)) DropSession(node, node.Session!.Value); // the Where clause excludes null
     }
 
-    private void StartNode(Node node)
+    private void StartNode(SimulatedNode node)
     {
         node.Incarnation = ++_lastIncarnation;
         node.IsUp = true;
-        node.ClockRate = RandomRate();
+        node.ClockRate = RandomClockRate();
         node.ClockOffset = _random.Next(1, 1000);
         node.ReachesWitness = true;
         node.Hello = RandomHello(node);
         node.Lease = new WitnessLease(node.Hello, Votes);
         node.Session = null;
-        node.Pending = null;
+        node.PendingView = null;
         node.Ring = null;
         ScheduleView(node, CreateRing([node]), 0);
     }
 
     private Dictionary<ushort, ulong> Votes => _nodes.ToDictionary(node => node.Id.Value, _ => 1UL);
 
-    private SessionHello RandomHello(Node node)
+    private WitnessSessionHello RandomHello(SimulatedNode node)
     {
         var lease = TimeSpan.FromSeconds(_random.Next(4) == 0 ? LongLeaseSeconds : LeaseSeconds);
-        return new SessionHello(node.Id, node.Incarnation, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease, TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
+        return new WitnessSessionHello(node.Id, node.Incarnation, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease, TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
     }
 
     /// <summary>Changes the lease setting of a running node. The node keeps its current grant and starts a new session.</summary>
-    private void ChangeLease(Node node)
+    private void ChangeLease(SimulatedNode node)
     {
         if (node.Session is { } session) DropSession(node, session);
         node.Hello = RandomHello(node);
         node.Lease!.UpdateSettings(node.Hello, Votes); // a running node has a lease
     }
 
-    private void Crash(Node node)
+    private void Crash(SimulatedNode node)
     {
         foreach (var period in _grantPeriods.Where(period => period.Node == node && period.End is null)) EndGrantPeriod(period);
         node.IsUp = false;
@@ -175,92 +175,92 @@ internal sealed partial class WitnessSimulation
         // The other members notice the crash within the settling time.
         if (node.Ring is { } ring)
         {
-            Node[] left = [.. _nodes.Where(other => other.IsUp && other.Ring == ring)];
+            SimulatedNode[] left = [.. _nodes.Where(other => other.IsUp && other.Ring == ring)];
             if (left.Length > 0) FormPartitions([left]);
         }
 
         node.Ring = null;
-        node.Pending = null;
+        node.PendingView = null;
     }
 
-    private Node[][] RandomPartitions() =>
+    private SimulatedNode[][] RandomPartitions() =>
         [.. _nodes.Where(node => node.IsUp).GroupBy(_ => _random.Next(_random.Next(1, 4))).Select(part => part.ToArray())];
 
-    private void FormPartitions(Node[][] parts)
+    private void FormPartitions(SimulatedNode[][] parts)
     {
         foreach (var part in parts)
         {
-            if (part.Length > 0 && part.All(node => node.Ring is { } ring && ring == part[0].Ring && ring.Members.Count == part.Length && node.Pending is null)) continue;
+            if (part.Length > 0 && part.All(node => node.Ring is { } ring && ring == part[0].Ring && ring.Members.Count == part.Length && node.PendingView is null)) continue;
             var ring = CreateRing(part);
             foreach (var node in part) ScheduleView(node, ring, _random.NextDouble() * SettleSeconds * 0.9);
         }
     }
 
-    private RingView CreateRing(Node[] members)
+    private RingView CreateRing(SimulatedNode[] members)
     {
         ViewMember[] ordered = [.. members.OrderBy(node => node.Id).Select(node => new ViewMember(node.Id, node.Incarnation))];
         return new RingView(new RingId(ordered[0].Node, _sequence += 4, ordered[0].Incarnation), ordered);
     }
 
     /// <summary>Schedules the installation of a view on a node. If another view was already scheduled, the earlier of the two times applies.</summary>
-    private void ScheduleView(Node node, RingView ring, double delay)
+    private void ScheduleView(SimulatedNode node, RingView ring, double delay)
     {
         var at = _now + delay;
-        node.Pending = (ring, node.Pending is { } before && before.At < at ? before.At : at);
+        node.PendingView = (ring, node.PendingView is { } before && before.At < at ? before.At : at);
     }
 
-    private void InstallViewIfDue(Node node)
+    private void InstallViewIfDue(SimulatedNode node)
     {
-        if (!node.IsUp || node.Pending is not { } pending || pending.At > _now) return;
-        node.Pending = null;
+        if (!node.IsUp || node.PendingView is not { } pending || pending.At > _now) return;
+        node.PendingView = null;
         foreach (var period in _grantPeriods.Where(period => period.Node == node && period.End is null)) EndGrantPeriod(period);
         var old = node.Ring;
         node.Ring = pending.Ring;
         if (old is not null)
         {
-            foreach (var peer in _nodes.Where(peer => peer.IsUp && peer != node && peer.Ring == old && peer.Pending is null)) ScheduleView(peer, CreateRing([peer]), _random.NextDouble() * SettleSeconds * 0.9);
+            foreach (var peer in _nodes.Where(peer => peer.IsUp && peer != node && peer.Ring == old && peer.PendingView is null)) ScheduleView(peer, CreateRing([peer]), _random.NextDouble() * SettleSeconds * 0.9);
         }
 
         var view = new View(ViewId.Regular(pending.Ring.Id), pending.Ring.Members, null, [], []);
-        node.Observation = new ViewObservation(view, _random.Next(2) == 0, null) { VotingNumber = node.VotingNumber };
-        node.Lease!.Observe(node.Observation); // a running node has a lease
+        node.Observation = new ViewObservation(view, _random.Next(2) == 0, null) { VotingConfigurationNumber = node.VotingNumber };
+        node.Lease!.RecordObservation(node.Observation); // a running node has a lease
         Tick(node);
     }
 
-    private void Tick(Node node)
+    private void Tick(SimulatedNode node)
     {
         if (node.Lease is not { } lease) return;
         var now = NodeNow(node);
-        lease.Expire(now + WitnessClient.TickInterval);
-        if (node.Session is { } silent && lease.IsSilent(now)) DropSession(node, silent);
+        lease.DropGrantIfExpired(now + WitnessClient.TickInterval);
+        if (node.Session is { } silent && lease.IsWitnessUnresponsive(now)) DropSession(node, silent);
         if (node.Session is null && node.ReachesWitness && _witness is not null) Connect(node, lease, now);
-        if (node.Session is not { } session || lease.NextReport(now) is not { } report) return;
+        if (node.Session is not { } session || lease.TakeDueReport(now) is not { } report) return;
         Send(node, () =>
         {
             if (_witness is not { } witness || WitnessCodec.FromProto(report, node.Hello!, out _) is not { } read) return; // a node that sends reports has a hello message
-            if (witness.Report(WitnessNow, session, report.Number, read, report.GrantEpoch) is not null) witness.Disconnect(session);
+            if (witness.RecordNodeReport(WitnessNow, session, report.Number, read, report.GrantEpoch) is not null) witness.CloseSession(session);
             Evaluate(witness);
         });
     }
 
-    private void Connect(Node node, WitnessLease lease, Instant now)
+    private void Connect(SimulatedNode node, WitnessLease lease, Instant now)
     {
         var session = ++_sessions;
         var hello = node.Hello!; // set by StartNode
         node.Session = session;
         lease.BeginSession(now);
-        Send(node, () => _witness?.Connect(WitnessNow, session, hello));
+        Send(node, () => _witness?.OpenSession(WitnessNow, session, hello));
     }
 
-    private void DropSession(Node node, ulong session)
+    private void DropSession(SimulatedNode node, ulong session)
     {
         node.Session = null;
         node.Lease?.EndSession();
         var at = _now + (_random.NextDouble() * 5);
-        _inFlight.Add((at, () => _witness?.Disconnect(session)));
+        _inFlight.Add((at, () => _witness?.CloseSession(session)));
     }
 
-    private void Send(Node node, Action deliver)
+    private void Send(SimulatedNode node, Action deliver)
     {
         if (!node.ReachesWitness) return;
         node.LastDeliveryAt = Math.Max(node.LastDeliveryAt, _now + (_random.NextDouble() * 0.4)); // preserves the order of messages
@@ -284,13 +284,13 @@ internal sealed partial class WitnessSimulation
         }
     }
 
-    private void Evaluate(WitnessCluster witness)
+    private void Evaluate(WitnessClusterState witness)
     {
-        var before = witness.Epoch;
+        var before = witness.HighestGrantNumber;
         var responses = witness.Evaluate(WitnessNow, out var record);
         if (record is not null)
         {
-            if (witness.Epoch > before && record.Epoch <= _lastEpoch && _nodes.Any(node => node.Lease is { Epoch: > 0 } lease && lease.Epoch >= record.Epoch && node.Session is not null && lease.IsConnected))
+            if (witness.HighestGrantNumber > before && record.Epoch <= _lastEpoch && _nodes.Any(node => node.Lease is { HighestGrantEpoch: > 0 } lease && lease.HighestGrantEpoch >= record.Epoch && node.Session is not null && lease.IsConnected))
                 EpochViolation ??= $"at {_now:0.00}: grant {record.Epoch} after {_lastEpoch}";
             _lastEpoch = Math.Max(_lastEpoch, record.Epoch);
             _disk = record;
@@ -316,7 +316,7 @@ internal sealed partial class WitnessSimulation
             var ring = node.Lease?.CurrentResponse is { IsGranted: true } ? node.Ring : null;
             if (current is not null && current.Ring != ring) EndGrantPeriod(current);
             if (ring is null || current?.Ring == ring) continue;
-            Grants++;
+            GrantCount++;
             _grantPeriods.Add(new GrantPeriod(node, ring, _now));
         }
 
@@ -333,7 +333,7 @@ internal sealed partial class WitnessSimulation
 
     private void EndGrantPeriod(GrantPeriod period) => period.End = period.Ring.Members.Count == 1 ? _now - StepSeconds : _now + SettleSeconds;
 
-    private sealed class Node(ushort id)
+    private sealed class SimulatedNode(ushort id)
     {
         public NodeId Id { get; } = new(id);
 
@@ -349,7 +349,7 @@ internal sealed partial class WitnessSimulation
 
         public bool ReachesWitness { get; set; }
 
-        public SessionHello? Hello { get; set; }
+        public WitnessSessionHello? Hello { get; set; }
 
         public WitnessLease? Lease { get; set; }
 
@@ -362,13 +362,13 @@ internal sealed partial class WitnessSimulation
         /// <summary>The highest voting configuration number that this node has persisted.</summary>
         public ulong VotingNumber { get; set; }
 
-        public (RingView Ring, double At)? Pending { get; set; }
+        public (RingView Ring, double At)? PendingView { get; set; }
     }
 
     private sealed record RingView(RingId Id, IReadOnlyList<ViewMember> Members)
     {
         /// <summary>The voting configuration number that the members are persisting, or 0 if no change is pending.</summary>
-        public ulong Proposed { get; set; }
+        public ulong ProposedVotingNumber { get; set; }
 
         /// <summary>Whether all members have installed the view and exchanged their voting configuration numbers.</summary>
         public bool IsSynchronized { get; set; }
@@ -378,7 +378,7 @@ internal sealed partial class WitnessSimulation
         public override int GetHashCode() => Id.GetHashCode();
     }
 
-    private sealed record GrantPeriod(Node Node, RingView Ring, double Start)
+    private sealed record GrantPeriod(SimulatedNode Node, RingView Ring, double Start)
     {
         public double? End { get; set; }
 

@@ -15,18 +15,18 @@ public sealed class WitnessStoreTests : IDisposable
     [Fact]
     public void Latest_grant_is_loaded_after_reopening_the_store()
     {
-        using (var store = WitnessStore.Open(_path))
+        using (var store = WitnessGrantStore.Open(_path))
         {
             store.Save("web", CreateRecord(4));
             store.Save("web", CreateRecord(5));
         }
 
-        using var reopened = WitnessStore.Open(_path);
+        using var reopened = WitnessGrantStore.Open(_path);
         var read = reopened.Load("web", out var warning);
 
         Assert.Null(warning);
-        Assert.Equal((5UL, RingOf(8, 11, 21)), (read?.Epoch ?? 0, read?.Ring ?? default));
-        Assert.Equal(Identities(11, 21), read?.Members);
+        Assert.Equal((5UL, CreateRingId(8, 11, 21)), (read?.Epoch ?? 0, read?.Ring ?? default));
+        Assert.Equal(CreateViewMembers(11, 21), read?.Members);
         Assert.Equal(TimeSpan.FromSeconds(8), read?.Hold);
         Assert.Null(reopened.Load("other", out _));
     }
@@ -34,10 +34,10 @@ public sealed class WitnessStoreTests : IDisposable
     [Fact]
     public void Last_grant_that_excluded_each_node_is_saved_and_loaded()
     {
-        using var store = WitnessStore.Open(_path);
-        store.Save("web", CreateRecord(5) with { LastGrantElsewhere = new Dictionary<NodeId, ulong> { [new(1)] = 3, [new(2)] = 5 } });
+        using var store = WitnessGrantStore.Open(_path);
+        store.Save("web", CreateRecord(5) with { LastGrantWithoutNode = new Dictionary<NodeId, ulong> { [new(1)] = 3, [new(2)] = 5 } });
 
-        Assert.Equal([new(new(1), 3), new(new(2), 5)], store.Load("web", out _)!.LastGrantElsewhere);
+        Assert.Equal([new(new(1), 3), new(new(2), 5)], store.Load("web", out _)!.LastGrantWithoutNode);
     }
 
     [Theory]
@@ -45,7 +45,7 @@ public sealed class WitnessStoreTests : IDisposable
     [InlineData("cluster-web.1")]
     public void Grant_survives_corruption_of_either_copy(string name)
     {
-        using var store = WitnessStore.Open(_path);
+        using var store = WitnessGrantStore.Open(_path);
         store.Save("web", CreateRecord(4));
         store.Save("web", CreateRecord(5));
         Corrupt(name);
@@ -59,7 +59,7 @@ public sealed class WitnessStoreTests : IDisposable
     [Fact]
     public void Corruption_of_both_copies_yields_no_grant_and_a_warning()
     {
-        using var store = WitnessStore.Open(_path);
+        using var store = WitnessGrantStore.Open(_path);
         store.Save("web", CreateRecord(4));
         Corrupt("cluster-web.0");
         Corrupt("cluster-web.1");
@@ -74,40 +74,40 @@ public sealed class WitnessStoreTests : IDisposable
     [InlineData(0, 9)]
     public void Older_grant_files_without_era_or_voting_number_are_readable(int missing, ulong era)
     {
-        var bytes = WitnessStore.GrantFile.Encode(3, CreateRecord(4));
+        var bytes = WitnessGrantStore.GrantFileFormat.Encode(3, CreateRecord(4));
         byte[] older = [.. bytes[..^(missing + SHA256.HashSizeInBytes)]];
 
-        Assert.True(WitnessStore.GrantFile.TryDecode([.. older, .. SHA256.HashData(older)], out _, out var read));
+        Assert.True(WitnessGrantStore.GrantFileFormat.TryDecode([.. older, .. SHA256.HashData(older)], out _, out var read));
 
         Assert.Equal((4UL, era, 2), (read.Epoch, read.Era, read.Members.Count));
-        Assert.Equal(missing == 0 ? (7UL, TimeSpan.FromSeconds(2)) : (0UL, TimeSpan.Zero), (read.VotingNumber, read.Settle));
+        Assert.Equal(missing == 0 ? (7UL, TimeSpan.FromSeconds(2)) : (0UL, TimeSpan.Zero), (read.VotingNumber, read.SettleTime));
     }
 
     [Fact]
     public void Every_bit_flip_and_truncation_of_a_grant_file_is_detected()
     {
-        var bytes = WitnessStore.GrantFile.Encode(3, CreateRecord(4));
+        var bytes = WitnessGrantStore.GrantFileFormat.Encode(3, CreateRecord(4));
         for (var bit = 0; bit < bytes.Length * 8; bit++)
         {
             var corrupted = (byte[])bytes.Clone();
             corrupted[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.False(WitnessStore.GrantFile.TryDecode(corrupted, out _, out _));
+            Assert.False(WitnessGrantStore.GrantFileFormat.TryDecode(corrupted, out _, out _));
         }
 
-        for (var length = 0; length < bytes.Length; length++) Assert.False(WitnessStore.GrantFile.TryDecode(bytes.AsSpan(0, length), out _, out _));
+        for (var length = 0; length < bytes.Length; length++) Assert.False(WitnessGrantStore.GrantFileFormat.TryDecode(bytes.AsSpan(0, length), out _, out _));
     }
 
     [Fact]
     public void A_second_witness_on_the_same_directory_is_refused()
     {
-        using var store = WitnessStore.Open(_path);
+        using var store = WitnessGrantStore.Open(_path);
 
-        Assert.Equal(65, Assert.Throws<StateException>(() => WitnessStore.Open(_path)).ExitCode);
+        Assert.Equal(65, Assert.Throws<StateDirectoryException>(() => WitnessGrantStore.Open(_path)).ExitCode);
     }
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    private static GrantRecord CreateRecord(ulong epoch) => new(epoch, RingOf(8, 11, 21), Identities(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, Settle = TimeSpan.FromSeconds(2) };
+    private static PersistedWitnessGrant CreateRecord(ulong epoch) => new(epoch, CreateRingId(8, 11, 21), CreateViewMembers(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, SettleTime = TimeSpan.FromSeconds(2) };
 
     private void Corrupt(string name)
     {

@@ -16,13 +16,13 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     [DebootstrapFact]
     public async Task Getting_started_guide_installs_a_cluster_that_fails_over_a_virtual_ip_and_upgrades()
     {
-        var sections = MarkdownCommands.BySection(await File.ReadAllTextAsync(Path.Combine(DaemonProgram.RepositoryRoot, Document)));
+        var sections = MarkdownCommands.ReadBySection(await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, Document)));
         var folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
         try
         {
             var package = Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n')[0];
             Run("tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), package, Assert.Single(sections["Install"]).Text);
-            using var hosts = new DebianHosts(folder, Names, output.WriteLine);
+            using var hosts = new DebianTestHosts(folder, Names, output.WriteLine);
             await Task.WhenAll(Names.Select(hosts.BootAsync));
 
             foreach (var section in sections.TakeWhile(static section => section.Key != "Upgrade and remove").Skip(1))
@@ -38,7 +38,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     }
 
     // Powers off the host that owns the virtual IP and checks that another host takes it over. The old owner must rejoin by itself after a reboot.
-    private static async Task FailOverVirtualIpAsync(DebianHosts hosts)
+    private static async Task FailOverVirtualIpAsync(DebianTestHosts hosts)
     {
         const string PrintVirtualIpOwner = "until ssh -o ConnectTimeout=5 10.0.0.100 hostname; do sleep 0.1; done";
         var owner = hosts.Run("n1", PrintVirtualIpOwner).Trim();
@@ -51,7 +51,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         hosts.Run(survivor, "until mbr check quorum; do sleep 0.1; done");
     }
 
-    private static void Upgrade(DebianHosts hosts, IEnumerable<DocumentCommand> commands)
+    private static void Upgrade(DebianTestHosts hosts, IEnumerable<DocumentCommand> commands)
     {
         const string ShowDaemonState = "systemctl show --property MainPID,NRestarts,ActiveState membershipd";
         const string ListStateDirectory = "ls -A /var/lib/membership";
@@ -82,7 +82,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 
     private string Run(string script, params ReadOnlySpan<string> arguments)
     {
-        var (code, printed, error) = Command.Execute("env", ScriptTimeout, ["-C", DaemonProgram.RepositoryRoot, script, .. arguments]);
+        var (code, printed, error) = ExternalCommand.Execute("env", ScriptTimeout, ["-C", ExecutablesUnderTest.RepositoryRoot, script, .. arguments]);
         output.WriteLine($"{script}\n{printed}{error}");
         Assert.True(code == 0, $"{script} exited with code {code}");
         return string.Join('\n', printed.Split('\n').SkipWhile(static line => !line.StartsWith('/')));
@@ -93,7 +93,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     {
         public DebootstrapFactAttribute()
         {
-            if (Requirements.Missing("debootstrap", "gcc", "dpkg-deb", "nsenter", "pgrep") is { } reason) Skip = reason;
+            if (NamespaceTestRequirements.DescribeMissing("debootstrap", "gcc", "dpkg-deb", "nsenter", "pgrep") is { } reason) Skip = reason;
         }
     }
 }

@@ -14,21 +14,21 @@ public sealed class CommandTests
     public void Mbr_keeps_its_commands_flags_and_defaults()
     {
         // The builder of the command tree and the factory of its argument are found by their signatures, not by their names.
-        var methods = Product.Load("mbr", "mbr").GetTypes().SelectMany(type => type.GetMethods(Static)).ToList();
+        var methods = ProgramsUnderTest.LoadAssembly("mbr", "mbr").GetTypes().SelectMany(type => type.GetMethods(Static)).ToList();
         var build = methods.Single(method => method.ReturnType == typeof(RootCommand));
         var arguments = build.GetParameters().Select(parameter =>
             methods.Single(method => method.ReturnType == parameter.ParameterType && method.GetParameters().Length == 0)
                 .Invoke(null, null));
 
-        Baseline.AssertKept("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr")); // Never null: it returns a RootCommand.
+        ReleaseBaseline.AssertNothingRemoved("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr")); // Never null: it returns a RootCommand.
     }
 
     [Fact]
     public void Error_codes_keep_their_exit_codes()
     {
-        var errors = JsonElement.Parse(Product.Output("/", "mbr explain --json")).GetProperty("errors").EnumerateArray();
+        var errors = JsonElement.Parse(ProgramsUnderTest.RunAndGetOutput("/", "mbr explain --json")).GetProperty("errors").EnumerateArray();
 
-        Baseline.AssertKept("error-codes", errors.Select(error => $"{error.GetProperty("code")} exits {error.GetProperty("exit")}"));
+        ReleaseBaseline.AssertNothingRemoved("error-codes", errors.Select(error => $"{error.GetProperty("code")} exits {error.GetProperty("exit")}"));
     }
 
     // The programs parse all arguments before --version makes them exit.
@@ -50,7 +50,7 @@ public sealed class CommandTests
     [InlineData(64, "membership-keeper --no-such-flag --version")]
     public void The_daemon_and_the_keeper_keep_their_flags_and_exit_codes(int expected, string commandLine)
     {
-        var (code, _, error) = Product.Run("/", commandLine);
+        var (code, _, error) = ProgramsUnderTest.Run("/", commandLine);
 
         Assert.True(code == expected, $"exit {code}: {error}");
     }

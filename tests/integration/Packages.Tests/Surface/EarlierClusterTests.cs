@@ -18,7 +18,7 @@ public sealed partial class EarlierClusterTests
     [Fact]
     public async Task State_directories_of_release_a2ae137_load_without_losing_state()
     {
-        await using var cluster = new EarlierCluster("a2ae137");
+        await using var cluster = new UpgradedCluster("a2ae137");
 
         await cluster.StartAsync();
 
@@ -29,44 +29,44 @@ public sealed partial class EarlierClusterTests
     [Fact]
     public async Task State_directories_of_release_cafea3b_load_and_json_keys_and_metrics_stay_compatible()
     {
-        await using var cluster = new EarlierCluster("cafea3b");
-        var history = ParseJsonLines(cluster.Read("n1/history"));
-        var fencing = ParseJsonLines(cluster.Read("n1/fencing-history"));
+        await using var cluster = new UpgradedCluster("cafea3b");
+        var history = ParseJsonLines(cluster.ReadArchivedFile("n1/history"));
+        var fencing = ParseJsonLines(cluster.ReadArchivedFile("n1/fencing-history"));
 
         await cluster.StartAsync();
 
         AssertOperatorCommandsAndTokensSurvive(cluster);
-        AssertListed(history, cluster.Query("history --last 10000"), "kind");
-        AssertListed(fencing, cluster.Query("fence history"), "machine", "by", "era", "place");
+        AssertListed(history, cluster.QueryMbrJson("history --last 10000"), "kind");
+        AssertListed(fencing, cluster.QueryMbrJson("fence history"), "machine", "by", "era", "place");
         var outputs = Commands.SelectMany(command => JsonPaths.FromCommand(cluster.Folder, $"mbr {command} --json --timeout 30s"));
-        Baseline.AssertKept("cluster-outputs", outputs.Where(IsIndependentOfTiming));
+        ReleaseBaseline.AssertNothingRemoved("cluster-outputs", outputs.Where(IsIndependentOfTiming));
         var page = await cluster.ReadMetricsAsync();
-        Baseline.AssertKept("prometheus-series", page.Split('\n').SelectMany(DescribeSeries).Where(IsIndependentOfTiming));
+        ReleaseBaseline.AssertNothingRemoved("prometheus-series", page.Split('\n').SelectMany(DescribeSeries).Where(IsIndependentOfTiming));
     }
 
     [Fact]
     public async Task Replay_file_of_release_cafea3b_reproduces_the_same_decisions()
     {
-        await using var cluster = new EarlierCluster("cafea3b");
-        var changed = cluster.Read("decisions.jsonl").Replace("Running on", "Lost on", StringComparison.Ordinal);
+        await using var cluster = new UpgradedCluster("cafea3b");
+        var changed = cluster.ReadArchivedFile("decisions.jsonl").Replace("Running on", "Lost on", StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "changed.jsonl"), changed);
 
-        Assert.Equal(0, Product.Run(cluster.Folder, "mbr replay decisions.jsonl").Code);
-        Assert.Equal(1, Product.Run(cluster.Folder, "mbr replay changed.jsonl").Code);   // Proves that the replay compares the decisions.
+        Assert.Equal(0, ProgramsUnderTest.Run(cluster.Folder, "mbr replay decisions.jsonl").Code);
+        Assert.Equal(1, ProgramsUnderTest.Run(cluster.Folder, "mbr replay changed.jsonl").Code);   // Proves that the replay compares the decisions.
     }
 
-    private static void AssertOperatorCommandsAndTokensSurvive(EarlierCluster cluster)
+    private static void AssertOperatorCommandsAndTokensSurvive(UpgradedCluster cluster)
     {
-        var table = cluster.Query("resource list");
-        var token = Product.Output(cluster.Folder, "mbr lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
+        var table = cluster.QueryMbrJson("resource list");
+        var token = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
 
         Assert.Equal("n1", FindByName(table, "resources", "db").GetProperty("owner").GetString());
         Assert.Equal("n2", FindByName(table, "resources", "moved").GetProperty("moved_to").GetString());
         Assert.True(FindByName(table, "resources", "stopped").GetProperty("stopped").GetBoolean());
         Assert.True(FindByName(table, "resources", "held").GetProperty("held").GetBoolean());
         Assert.True(FindByName(table, "nodes", "n3").GetProperty("standby").GetBoolean());
-        Assert.Equal(4, cluster.Query("quorum status").GetProperty("votes").GetInt32());
-        Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(cluster.Read("token"), CultureInfo.InvariantCulture));
+        Assert.Equal(4, cluster.QueryMbrJson("quorum status").GetProperty("votes").GetInt32());
+        Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(cluster.ReadArchivedFile("token"), CultureInfo.InvariantCulture));
     }
 
     private static void AssertListed(List<JsonElement> recorded, JsonElement response, params string[] keys)
@@ -87,14 +87,14 @@ public sealed partial class EarlierClusterTests
 
     private static IEnumerable<string> DescribeSeries(string line) => line.StartsWith("# TYPE ", StringComparison.Ordinal)
         ? [line["# TYPE ".Length..]]
-        : line.StartsWith('#') ? [] : Label().Matches(line).Select(label => $"{line.Split('{')[0]} {{{label.Groups[1]}}}");
+        : line.StartsWith('#') ? [] : LabelRegex().Matches(line).Select(label => $"{line.Split('{')[0]} {{{label.Groups[1]}}}");
 
     // On a busy host a check may warn, so exit code 0 is not compared. The excluded series appear only after certain events; MonitoringNameTests covers them.
-    private static bool IsIndependentOfTiming(string fact) => !TimingDependent().IsMatch(fact);
+    private static bool IsIndependentOfTiming(string fact) => !TimingDependentRegex().IsMatch(fact);
 
     [GeneratedRegex("exits 0$|_input_slowest_|_owner_age_|_devices_answering|_call_active")]
-    private static partial Regex TimingDependent();
+    private static partial Regex TimingDependentRegex();
 
     [GeneratedRegex("[{,](\\w+)=\"")]
-    private static partial Regex Label();
+    private static partial Regex LabelRegex();
 }

@@ -8,9 +8,9 @@ public sealed class JsonKeyTests
     [Fact]
     public void Every_json_document_of_mbr_keeps_its_released_keys()
     {
-        using var module = Product.Read("mbr", "mbr");
+        using var module = ProgramsUnderTest.ReadAssemblyIl("mbr", "mbr");
 
-        Baseline.AssertKept("json-documents", JsonWriterAnalysis.FindDocuments(module), FindUnmatched);
+        ReleaseBaseline.AssertNothingRemoved("json-documents", JsonWriterAnalysis.FindDocuments(module), FindUnmatched);
     }
 
     [Fact]

@@ -8,7 +8,7 @@ internal static class JsonPaths
     /// <summary>Runs a command line and returns its exit code and every path in the JSON lines that it prints. Each entry starts with the command line.</summary>
     public static IEnumerable<string> FromCommand(string folder, string commandLine)
     {
-        var (code, output, error) = Product.Run(folder, commandLine);
+        var (code, output, error) = ProgramsUnderTest.Run(folder, commandLine);
         return $"{output}\n{error}".Split('\n').Where(line => line.StartsWith('{'))
             .SelectMany(line => ListPaths(JsonElement.Parse(line), "")).Append($"exits {code}").Select(fact => $"{commandLine} -> {fact}");
     }

@@ -8,10 +8,10 @@ namespace Membership.Packages.Tests.Surface;
 /// <remarks>The analysis walks the IL of each method once, through all branches, and tracks which string constants and delegates each value may be. It follows delegate invocations and calls that pass a writer. The result contains no type or method names, so the code may be renamed, split or moved.</remarks>
 internal sealed partial class JsonWriterAnalysis
 {
-    private const string Writer = "Utf8JsonWriter";
+    private const string WriterTypeName = "Utf8JsonWriter";
 
     /// <summary>The maximum depth to which a method is re-entered. Helpers for nested objects need re-entry, and this limit stops real recursion.</summary>
-    private const int NestingMax = 6;
+    private const int MaxRecursionDepth = 6;
 
     private readonly ModuleDefinition _module;
     private readonly HashSet<MethodDefinition> _followed = [];
@@ -33,7 +33,7 @@ internal sealed partial class JsonWriterAnalysis
         return [.. found.Where(root => !analysis._followed.Contains(root.Method)).SelectMany(root => root.FindDocuments)];
     }
 
-    private static bool PassesWriter(MethodReference method) => method.FullName.Contains(Writer, StringComparison.Ordinal);
+    private static bool PassesWriter(MethodReference method) => method.FullName.Contains(WriterTypeName, StringComparison.Ordinal);
 
     private List<string> FindDocumentsWrittenBy(MethodDefinition root)
     {
@@ -47,9 +47,9 @@ internal sealed partial class JsonWriterAnalysis
 
     private void Walk(MethodDefinition method, object[][] arguments)
     {
-        if (!method.HasBody || _active.Count(method.Equals) == NestingMax) return;
+        if (!method.HasBody || _active.Count(method.Equals) == MaxRecursionDepth) return;
         _active.Push(method);
-        var frame = new Frame(method, arguments);
+        var frame = new MethodFrame(method, arguments);
         foreach (var instruction in method.Body.Instructions)
         {
             frame.Enter(instruction);
@@ -60,7 +60,7 @@ internal sealed partial class JsonWriterAnalysis
         _active.Pop();
     }
 
-    private object[] Evaluate(Frame frame, Instruction instruction, object[][] operands)
+    private object[] Evaluate(MethodFrame frame, Instruction instruction, object[][] operands)
     {
         switch (instruction.OpCode.Code, instruction.Operand)
         {
@@ -85,7 +85,7 @@ internal sealed partial class JsonWriterAnalysis
 
     private void Call(MethodReference callee, object[][] arguments)
     {
-        if (callee.DeclaringType.Name == Writer)
+        if (callee.DeclaringType.Name == WriterTypeName)
         {
             Write(callee, arguments);
         }
@@ -117,16 +117,16 @@ internal sealed partial class JsonWriterAnalysis
         {
             _documents[^1].Add($"{path}:{kind.Replace("start", "", StringComparison.Ordinal)}");
             if (arguments is not [_, _, var values]) continue;
-            _documents[^1].UnionWith(values.OfType<string>().Where(value => EnumeratedValue().IsMatch(value)).Select(value => $"{path}={value}"));
+            _documents[^1].UnionWith(values.OfType<string>().Where(value => EnumeratedValueRegex().IsMatch(value)).Select(value => $"{path}={value}"));
         }
     }
 
     /// <summary>Matches constant values that programs compare, as opposed to text for people.</summary>
     [GeneratedRegex("^[a-z0-9_-]+$")]
-    private static partial Regex EnumeratedValue();
+    private static partial Regex EnumeratedValueRegex();
 
     /// <summary>The evaluation stack and variables of one method. Each value is the set of constants that it may be.</summary>
-    private sealed class Frame(MethodDefinition method, object[][] arguments)
+    private sealed class MethodFrame(MethodDefinition method, object[][] arguments)
     {
         private readonly Dictionary<Instruction, object[][]> _stackAtTarget = [];
         private readonly Dictionary<int, object[]> _locals = [];

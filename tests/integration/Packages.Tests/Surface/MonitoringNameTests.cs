@@ -9,9 +9,9 @@ namespace Membership.Packages.Tests.Surface;
 public sealed partial class MonitoringNameTests
 {
     [Fact]
-    public void Log_events_keep_their_ids() => Baseline.AssertKept(
+    public void Log_events_keep_their_ids() => ReleaseBaseline.AssertNothingRemoved(
         "log-events",
-        from method in Product.ReadAll("membershipd").Append(Product.Read("mbr", "Membership.Client")).SelectMany(Methods)
+        from method in ProgramsUnderTest.ReadAllAssemblyIl("membershipd").Append(ProgramsUnderTest.ReadAssemblyIl("mbr", "Membership.Client")).SelectMany(Methods)
         from call in method.Body.Instructions
         where call.Operand is MethodReference { DeclaringType.Name: "EventId", Name: ".ctor" or "op_Implicit" }
         from id in new[] { call.Previous, call.Previous.Previous }.Select(argument => argument?.Operand).OfType<int>().Take(1)
@@ -19,45 +19,45 @@ public sealed partial class MonitoringNameTests
 
     // The table of problem kinds is identified as the method that contains both constants "no-quorum" and "ring-stalled".
     [Fact]
-    public void Problems_keep_their_ids() => Baseline.AssertKept(
+    public void Problems_keep_their_ids() => ReleaseBaseline.AssertNothingRemoved(
         "problem-ids",
-        Methods(Product.Read("membershipd", "membershipd")).Select(method => Constants(method.Body.Instructions).ToList())
+        Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd")).Select(method => Constants(method.Body.Instructions).ToList())
             .Where(constants => constants.Contains("no-quorum") && constants.Contains("ring-stalled")).SelectMany(constants => constants));
 
     [Fact]
-    public void Environment_variables_keep_their_names() => Baseline.AssertKept(
+    public void Environment_variables_keep_their_names() => ReleaseBaseline.AssertNothingRemoved(
         "environment-variables",
         from program in new[] { "mbr", "membershipd", "membership-keeper" }
-        from method in Product.ReadAll(program).SelectMany(Methods)
+        from method in ProgramsUnderTest.ReadAllAssemblyIl(program).SelectMany(Methods)
         from constant in Constants(method.Body.Instructions)
-        where Variable().IsMatch(constant)
+        where VariableRegex().IsMatch(constant)
         select constant);
 
     [Fact]
     public void Metrics_of_the_daemon_keep_their_names_units_and_labels() =>
-        Baseline.AssertKept("metrics", Methods(Product.Read("membershipd", "membershipd")).SelectMany(MetricsDefinedIn));
+        ReleaseBaseline.AssertNothingRemoved("metrics", Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd")).SelectMany(MetricsDefinedIn));
 
     [Fact]
-    public void Metrics_and_spans_of_the_SDK_keep_their_names_and_tags() => Baseline.AssertKept(
+    public void Metrics_and_spans_of_the_SDK_keep_their_names_and_tags() => ReleaseBaseline.AssertNothingRemoved(
         "sdk-telemetry-names",
-        from type in Product.Read("mbr", "Membership.Client").Types
+        from type in ProgramsUnderTest.ReadAssemblyIl("mbr", "Membership.Client").Types
         let constants = type.NestedTypes.Append(type).SelectMany(each => each.Methods).Where(method => method.HasBody)
             .SelectMany(method => Constants(method.Body.Instructions)).ToList()
-        where constants.Exists(MetricName().IsMatch)
+        where constants.Exists(MetricNameRegex().IsMatch)
         from constant in constants
-        where Name().IsMatch(constant)
+        where NameRegex().IsMatch(constant)
         select constant);
 
     // A metric's definition extends from its name to the next metric name. Its labels are the constants in the code that it references within the same namespace.
     private static IEnumerable<string> MetricsDefinedIn(MethodDefinition table)
     {
         var code = table.Body.Instructions.ToList();
-        var starts = Enumerable.Range(0, code.Count).Where(at => code[at].Operand is string text && MetricName().IsMatch(text)).ToList();
+        var starts = Enumerable.Range(0, code.Count).Where(at => code[at].Operand is string text && MetricNameRegex().IsMatch(text)).ToList();
         if (!table.IsConstructor) return [];
         return
             from range in starts.Zip(starts.Skip(1).Append(code.Count))
             from constant in FindReachableConstants(code[range.First..range.Second], NamespaceOf(table.DeclaringType), [])
-            where Name().IsMatch(constant)
+            where NameRegex().IsMatch(constant)
             select $"{code[range.First].Operand} {constant}";
     }
 
@@ -77,11 +77,11 @@ public sealed partial class MonitoringNameTests
     private static IEnumerable<string> Constants(IEnumerable<Instruction> code) => code.Select(each => each.Operand).OfType<string>();
 
     [GeneratedRegex(@"^(membership|rpc|process|dotnet|target)(\.[a-z_]+)+$")]
-    private static partial Regex MetricName();
+    private static partial Regex MetricNameRegex();
 
     [GeneratedRegex(@"^(\{[a-z_]+\}|By|[a-z][a-z0-9_.-]*)$")]
-    private static partial Regex Name();
+    private static partial Regex NameRegex();
 
     [GeneratedRegex("^(MBR|MEMBERSHIP)_[A-Z_]+$")]
-    private static partial Regex Variable();
+    private static partial Regex VariableRegex();
 }

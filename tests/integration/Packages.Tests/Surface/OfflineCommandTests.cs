@@ -32,12 +32,12 @@ public sealed class OfflineCommandTests : IDisposable
     [Fact]
     public void Configuration_keys_digests_and_JSON_output_stay_the_same()
     {
-        foreach (var file in Directory.GetFiles(Product.GetDataPath("configuration")))
+        foreach (var file in Directory.GetFiles(ProgramsUnderTest.GetDataPath("configuration")))
             File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
         File.WriteAllText(Path.Combine(_folder, "secret"), "password\n");
         File.SetUnixFileMode(Path.Combine(_folder, "secret"), UnixFileMode.UserRead);
 
-        Baseline.AssertKept("offline-outputs",
+        ReleaseBaseline.AssertNothingRemoved("offline-outputs",
             Commands.SelectMany(line => JsonPaths.FromCommand(_folder, line)).Concat(Files.Select(Digests)));
     }
 
@@ -46,7 +46,7 @@ public sealed class OfflineCommandTests : IDisposable
     // Nodes of different versions compare these digests, so the digests must not change.
     private string Digests(string name)
     {
-        var output = Product.Output(_folder, $"membershipd --check-config {name}.yaml --effective --json");
+        var output = ProgramsUnderTest.RunAndGetOutput(_folder, $"membershipd --check-config {name}.yaml --effective --json");
         var values = JsonElement.Parse(output).GetProperty("effective");
         return $"{name}.yaml has digests {values.GetProperty("config_digest")} {values.GetProperty("resources_digest")}";
     }

@@ -9,10 +9,10 @@ public sealed class ProtoTests
     [Fact]
     public void Protobuf_descriptors_keep_every_definition_of_the_last_release()
     {
-        var files = Product.Load("membershipd", "Membership.Proto").GetExportedTypes()
+        var files = ProgramsUnderTest.LoadAssembly("membershipd", "Membership.Proto").GetExportedTypes()
             .Select(type => type.GetProperty("Descriptor")?.GetValue(null)).OfType<FileDescriptor>();
 
-        Baseline.AssertKept("proto-definitions", files.SelectMany(file =>
+        ReleaseBaseline.AssertNothingRemoved("proto-definitions", files.SelectMany(file =>
             file.Services.SelectMany(service => service.Methods).Select(Describe)
             .Concat(file.MessageTypes.SelectMany(Describe)).Concat(file.EnumTypes.SelectMany(Describe))));
     }

@@ -7,14 +7,14 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
 {
     public ContendingLockClient Client { get; } = client;
 
-    public ulong Request { get; } = request;
+    public ulong RequestId { get; } = request;
 
     public string Name { get; } = name;
 
     /// <summary>The requested mode, or the mode that was last granted.</summary>
     public LockMode Mode { get; set; } = mode;
 
-    public bool Waits { get; init; } = true;
+    public bool WaitsIfBusy { get; init; } = true;
 
     /// <summary>True if the client may cache the lock while it is unused and no other client wants it.</summary>
     public bool IsCacheable { get; init; }
@@ -26,10 +26,10 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
     /// <summary>True once the request has been granted.</summary>
     public bool IsGranted { get; set; }
 
-    public ulong Token { get; set; }
+    public ulong FencingToken { get; set; }
 
     /// <summary>The mode in which the client uses the lock, or null if the lock is not granted or the lease has not been valid since the grant.</summary>
-    public LockMode? Held { get; set; }
+    public LockMode? HeldMode { get; set; }
 
     /// <summary>True while a request to convert the lock to another mode is pending.</summary>
     public bool IsConverting { get; set; }
@@ -38,7 +38,7 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
     public bool IsCached { get; set; }
 
     /// <summary>True if another client wants the lock.</summary>
-    public bool IsWanted { get; set; }
+    public bool IsWantedByOtherClient { get; set; }
 
     /// <summary>The lock value that came with the last grant, or null if the value is in doubt.</summary>
     public byte[]? ReceivedValue { get; set; }
@@ -47,10 +47,10 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
     public byte[]? WrittenValue { get; set; }
 
     /// <summary>True if the client holds the lock and its lease is valid on the client's clock.</summary>
-    public bool IsInUse => Held is not null && Client.IsLeaseValid;
+    public bool IsInUse => HeldMode is not null && Client.IsLeaseValid;
 
     /// <summary>Creates the acquire operation for this lock.</summary>
-    public LockOperation.Acquire ToAcquireOperation(uint session) => new(session, Request, Name, Mode, Waits, IsCacheable, Slots, FirstRequestOfJob);
+    public LockOperation.Acquire ToAcquireOperation(uint session) => new(session, RequestId, Name, Mode, WaitsIfBusy, IsCacheable, Slots, FirstRequestOfJob);
 
-    public override string ToString() => $"{Name} {Mode} (request {Request}){(Held is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
+    public override string ToString() => $"{Name} {Mode} (request {RequestId}){(HeldMode is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
 }

@@ -28,34 +28,34 @@ internal sealed partial class ContendingLockClient
         }
         else if (_connection is not null && _random.Chance(0.004)) AbortSession();
         else if (_connection is not null && _contention.ClientsMigrate && !(_checker.IsFaultFree && _contention.HasSmallQueues) && _random.Chance(0.01)) TryMigrate();
-        else if (_checker.AllowsFreezes && _random.Chance(0.0005)) Revoke();
+        else if (_checker.AllowsFreezes && _random.Chance(0.0005)) RevokeRandomSessionLocks();
         else if (_jobs.Count < _contention.MaxConcurrentJobs && _random.Chance(0.5)) StartJob();
     }
 
     private void AdvanceJob(Job job)
     {
-        if (!job.Locks.TrueForAll(static clientLock => clientLock.Held is not null))
+        if (!job.Locks.TrueForAll(static clientLock => clientLock.HeldMode is not null))
         {
             if (!_isStopping && _random.Chance(0.01)) AbandonJob(job);
             return;
         }
 
-        job.EndsAt ??= _world.Now + (long)_random.LogBetween(1_000_000, _contention.MaxJobDuration);
+        job.EndsAt ??= _world.Now + (long)_random.NextLogUniform(1_000_000, _contention.MaxJobDuration);
         if (_isStopping || _world.Now >= job.EndsAt) FinishJob(job);
         else
         {
             var clientLock = job.Locks[_random.Next(job.Locks.Count)];
             var roll = _random.NextDouble();
             if (roll < 0.05) RequestAdditionalLock(job);
-            else if (roll < 0.10 && clientLock is { Slots: 1, IsConverting: false }) Convert(clientLock);
-            else if (roll < 0.20 && clientLock is { Slots: 1, IsConverting: false, Held: LockMode.Exclusive or LockMode.ProtectedWrite }) WriteValue(clientLock, BitConverter.GetBytes(_random.NextUInt64()));
+            else if (roll < 0.10 && clientLock is { Slots: 1, IsConverting: false }) ConvertLockMode(clientLock);
+            else if (roll < 0.20 && clientLock is { Slots: 1, IsConverting: false, HeldMode: LockMode.Exclusive or LockMode.ProtectedWrite }) WriteValue(clientLock, BitConverter.GetBytes(_random.NextUInt64()));
         }
     }
 
     private void StartJob()
     {
         var isSingleLock = _random.Chance(0.5);
-        List<string> names = isSingleLock ? [LockInvariantChecker.GetLockName(_random.Next(_contention.LockNameCount))] : PickExclusiveNames((int)_random.LogBetween(2, _contention.MaxLocksPerRequest + 1));
+        List<string> names = isSingleLock ? [LockInvariantChecker.GetLockName(_random.Next(_contention.LockNameCount))] : PickExclusiveNames((int)_random.NextLogUniform(2, _contention.MaxLocksPerRequest + 1));
         var mode = Modes[_random.Next(Modes.Length)];
         if (isSingleLock && _locks.Values.FirstOrDefault(clientLock => clientLock.IsCached && clientLock.Name == names[0] && clientLock.Mode == mode) is { } cached)
         {
@@ -78,14 +78,14 @@ internal sealed partial class ContendingLockClient
         var name = PickExclusiveNames(1)[0];
         if (job.Locks.Exists(clientLock => clientLock.Name == name || clientLock.Slots > 1)) return;
         var first = job.Locks[0];
-        if (first is { IsCacheable: true, IsWanted: false })
+        if (first is { IsCacheable: true, IsWantedByOtherClient: false })
         {
-            first.IsWanted = true;
-            SendToDaemon((node, session, daemon) => node.UseLock(daemon.LocalTime, session, first.Request, daemon));
+            first.IsWantedByOtherClient = true;
+            SendToDaemon((node, session, daemon) => node.UseLock(daemon.LocalTime, session, first.RequestId, daemon));
         }
 
         foreach (var own in _locks.Values.Where(clientLock => clientLock.IsCached && clientLock.Name == name).ToList()) ReleaseLock(own);
-        var additional = CreateLockRequest(name, Modes[_random.Next(Modes.Length)], _random.Chance(0.9), first.Request);
+        var additional = CreateLockRequest(name, Modes[_random.Next(Modes.Length)], _random.Chance(0.9), first.RequestId);
         job.Locks.Add(additional);
         RequestLocks([additional]);
     }
@@ -93,7 +93,7 @@ internal sealed partial class ContendingLockClient
     private ContendedLock CreateLockRequest(string name, LockMode mode, bool waits, ulong firstRequestOfJob)
     {
         var slots = LockInvariantChecker.GetSlotCount(name);
-        return _locks[++_lastRequest] = new ContendedLock(this, _lastRequest, name, slots > 1 ? LockMode.Exclusive : mode) { Waits = waits, Slots = slots, FirstRequestOfJob = firstRequestOfJob, IsCacheable = slots == 1 && firstRequestOfJob == 0 };
+        return _locks[++_lastRequest] = new ContendedLock(this, _lastRequest, name, slots > 1 ? LockMode.Exclusive : mode) { WaitsIfBusy = waits, Slots = slots, FirstRequestOfJob = firstRequestOfJob, IsCacheable = slots == 1 && firstRequestOfJob == 0 };
     }
 
     /// <summary>Picks random lock names that are not semaphores. Deadlock detection does not cover waits for a semaphore, so a job that holds one requests nothing else.</summary>
@@ -116,21 +116,21 @@ internal sealed partial class ContendingLockClient
         connection.SendToDaemon((node, session) =>
         {
             if (node.AcquireLocks(connection.Daemon.LocalTime, session, [.. locks.Select(clientLock => clientLock.ToAcquireOperation(session))], connection.Daemon) == LockSubmitResult.Accepted) return;
-            foreach (var clientLock in locks) connection.SendToClient(() => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.Request, LockEventKind.Busy)));
+            foreach (var clientLock in locks) connection.SendToClient(() => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.RequestId, LockEventKind.Busy)));
         });
     }
 
-    private void Convert(ContendedLock clientLock)
+    private void ConvertLockMode(ContendedLock clientLock)
     {
         var (connection, mode, waits) = (_connection!, Modes[_random.Next(Modes.Length)], _random.Chance(0.8));   // not null: a held lock implies a session
         if (mode == clientLock.Mode) return;
         clientLock.IsConverting = true;
-        clientLock.Held = LockModes.ModeDuringConversion(clientLock.Held!.Value, mode);   // during a conversion only what both modes allow may be used; not null: the lock is held
+        clientLock.HeldMode = LockModes.ModeDuringConversion(clientLock.HeldMode!.Value, mode);   // during a conversion only what both modes allow may be used; not null: the lock is held
         Trace($"converts {clientLock} to {mode}");
         connection.SendToDaemon((node, session) =>
         {
-            if (node.ConvertLock(connection.Daemon.LocalTime, session, new LockOperation.Convert(session, clientLock.Request, mode, waits), connection.Daemon) != LockSubmitResult.Accepted)
-                connection.SendToClient(() => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.Request, LockEventKind.Busy)));
+            if (node.ConvertLock(connection.Daemon.LocalTime, session, new LockOperation.Convert(session, clientLock.RequestId, mode, waits), connection.Daemon) != LockSubmitResult.Accepted)
+                connection.SendToClient(() => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.RequestId, LockEventKind.Busy)));
         });
     }
 
@@ -142,7 +142,7 @@ internal sealed partial class ContendingLockClient
         Trace($"writes {System.Convert.ToHexString(value)} to {clientLock}");
         SendToDaemon((node, session, daemon) =>
         {
-            if (node.WriteLock(daemon.LocalTime, session, clientLock.Request, value, daemon)) return;
+            if (node.WriteLock(daemon.LocalTime, session, clientLock.RequestId, value, daemon)) return;
             Trace($"cannot write {System.Convert.ToHexString(value)} to {clientLock}: too many operations are pending");
             _checker.OnValueWritten(clientLock.Name, null);
         });
@@ -154,7 +154,7 @@ internal sealed partial class ContendingLockClient
         _jobs.Remove(job);
         var first = job.Locks[0];
         foreach (var clientLock in job.Locks.Skip(1)) ReleaseLock(clientLock);
-        if (first is { IsCacheable: true, IsWanted: false, IsConverting: false } && !_isStopping && _random.Chance(0.7)) first.IsCached = true;
+        if (first is { IsCacheable: true, IsWantedByOtherClient: false, IsConverting: false } && !_isStopping && _random.Chance(0.7)) first.IsCached = true;
         else ReleaseLock(first);
     }
 
@@ -167,10 +167,10 @@ internal sealed partial class ContendingLockClient
 
     private void ReleaseLock(ContendedLock clientLock)
     {
-        clientLock.Held = null;
+        clientLock.HeldMode = null;
         _checker.OnUseEnded(clientLock);
-        _locks.Remove(clientLock.Request);
-        if (_grantsOnNewDaemon is null) SendRelease(clientLock.Request);   // otherwise the release is sent when the migration completes
+        _locks.Remove(clientLock.RequestId);
+        if (_grantsOnNewDaemon is null) SendRelease(clientLock.RequestId);   // otherwise the release is sent when the migration completes
     }
 
     /// <summary>Ends the session while jobs are running, like an application that exits or disposes of its client.</summary>
@@ -181,13 +181,13 @@ internal sealed partial class ContendingLockClient
     }
 
     /// <summary>Revokes all locks of a random session, as an operator would.</summary>
-    private void Revoke() => Host.DeliverToNode(Host.Generation, node =>
+    private void RevokeRandomSessionLocks() => Host.DeliverToNode(Host.DaemonGeneration, node =>
     {
         var entries = node.Locks.Entries.ToList();
         if (entries.Count == 0) return;
         var session = entries[_random.Next(entries.Count)].Session;
-        _checker.Revoked.Add(session);
-        if (node.Quorum.ProtocolVersion == 0) _checker.Revoked.Add(session with { Incarnation = 0 });   // in protocol version 0 the command does not identify the incarnation
+        _checker.RevokedSessions.Add(session);
+        if (node.Quorum.ProtocolVersion == 0) _checker.RevokedSessions.Add(session with { Incarnation = 0 });   // in protocol version 0 the command does not identify the incarnation
         node.RevokeLocks(Host.LocalTime, session, Host);
     });
 }

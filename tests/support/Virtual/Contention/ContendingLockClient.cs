@@ -12,31 +12,31 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     /// <summary>The interval in nanoseconds at which a frozen client checks whether it has been woken early.</summary>
     internal const long WakeCheckInterval = 100_000_000;
 
-    private readonly World _world;
+    private readonly SimulatedCluster _world;
     private readonly SeededRandom _random;
     private readonly LockContentionOptions _contention;
     private readonly LockInvariantChecker _checker;
     private readonly SortedDictionary<ulong, ContendedLock> _locks = [];
-    private readonly List<LockConnection> _connections = [];     // this session's connections to all daemons that have served it
+    private readonly List<SimulatedLockConnection> _connections = [];     // this session's connections to all daemons that have served it
     private readonly HashSet<string> _written = [];  // the locks to which this session has written values
-    private LockConnection? _connection;                         // null if there is no session
-    private LockConnection? _previousConnection;                       // the old connection during a migration; closed once the new daemon has all locks
+    private SimulatedLockConnection? _connection;                         // null if there is no session
+    private SimulatedLockConnection? _previousConnection;                       // the old connection during a migration; closed once the new daemon has all locks
     private HashSet<ulong>? _grantsOnNewDaemon;             // during a migration: the requests that the new daemon has confirmed as granted
     private ulong _lastRequest;
     private Instant _validUntil;
     private long _frozenUntil;
     private bool _isStopping;
 
-    public ContendingLockClient(World world, Host host, SeededRandom random, LockContentionOptions contention, LockInvariantChecker checker)
+    public ContendingLockClient(SimulatedCluster world, SimulatedHost host, SeededRandom random, LockContentionOptions contention, LockInvariantChecker checker)
     {
         (_world, Host, _random, _contention, _checker) = (world, host, random, contention, checker);
         Step();
     }
 
-    public Host Host { get; }
+    public SimulatedHost Host { get; }
 
     /// <inheritdoc/>
-    public int Grants { get; private set; }
+    public int GrantCount { get; private set; }
 
     /// <summary>True while the session's lease is valid, so that the client may use its locks.</summary>
     public bool IsLeaseValid => Host.LocalTime < _validUntil;
@@ -45,13 +45,13 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     public IEnumerable<SessionId> SessionIds => _connections.Select(static connection => connection.Id);
 
     /// <summary>A description of the locks that the client still holds or waits for; empty if there are none.</summary>
-    public string RemainingLocks => string.Join("; ", _locks.Values);
+    public string RemainingLocksText => string.Join("; ", _locks.Values);
 
     /// <inheritdoc/>
-    public LockMode? GetHeldMode(string name) => _locks.Values.FirstOrDefault(clientLock => clientLock.Name == name && clientLock.IsInUse)?.Held;
+    public LockMode? GetHeldMode(string name) => _locks.Values.FirstOrDefault(clientLock => clientLock.Name == name && clientLock.IsInUse)?.HeldMode;
 
     /// <inheritdoc/>
-    public bool OwnsSession(Host daemon, uint session, int generation) => _connection?.IsSession(daemon, session, generation) == true;
+    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) => _connection?.CarriesSession(daemon, session, generation) == true;
 
     /// <inheritdoc/>
     public void HandleEvent(LockEvent lockEvent)
@@ -63,7 +63,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     public void Stop() => _isStopping = true;
 
     /// <summary>Ends the client's current freeze.</summary>
-    public void Wake() => _frozenUntil = 0;
+    public void EndFreeze() => _frozenUntil = 0;
 
     private void Step()
     {
@@ -75,7 +75,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
 
         if (_connection is not null) MaintainSession();
         if (_grantsOnNewDaemon is null) RunJobs();
-        if (_checker.AllowsFreezes && _random.Chance(0.002)) _frozenUntil = _world.Now + (long)_random.LogBetween(0.05e9, 5e9);
+        if (_checker.AllowsFreezes && _random.Chance(0.002)) _frozenUntil = _world.Now + (long)_random.NextLogUniform(0.05e9, 5e9);
         if (!_isStopping || _connection is not null) _world.ScheduleAt(_world.Now + StepInterval + _random.Between(0, StepInterval / 4), Step);
     }
 
@@ -87,7 +87,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         else if (_grantsOnNewDaemon is null) RequestLeaseRenewal();
     }
 
-    private bool HasLeaseExpired => _locks.Values.Any(static clientLock => clientLock.Held is not null) && !IsLeaseValid;
+    private bool HasLeaseExpired => _locks.Values.Any(static clientLock => clientLock.HeldMode is not null) && !IsLeaseValid;
 
     private void RequestLeaseRenewal()
     {
@@ -100,7 +100,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         });
     }
 
-    private void HandleLeaseRenewal(LockConnection connection, Instant? until)
+    private void HandleLeaseRenewal(SimulatedLockConnection connection, Instant? until)
     {
         if (connection != _connection || _grantsOnNewDaemon is not null) return;
         if (HasLeaseExpired) LoseLocks("its lease expired");
@@ -112,7 +112,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         }
     }
 
-    private void ProcessEvent(LockConnection connection, LockEvent lockEvent)
+    private void ProcessEvent(SimulatedLockConnection connection, LockEvent lockEvent)
     {
         if (connection != _connection) return;   // ignore events from an abandoned daemon
         if (lockEvent.Kind == LockEventKind.Lost) LoseLocks("its daemon reported the loss");
@@ -135,18 +135,18 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
 
     private void HandleGrant(ContendedLock clientLock, LockEvent lockEvent)
     {
-        if (clientLock.IsGranted && (_grantsOnNewDaemon is not null || (lockEvent.Mode == clientLock.Mode && lockEvent.Token == clientLock.Token))) return;   // the new daemon repeats the grant
+        if (clientLock.IsGranted && (_grantsOnNewDaemon is not null || (lockEvent.Mode == clientLock.Mode && lockEvent.Token == clientLock.FencingToken))) return;   // the new daemon repeats the grant
         if (clientLock.IsGranted && !clientLock.IsConverting) throw new InvariantViolationException("I48", $"{this} received a duplicate grant for {clientLock}");
-        (clientLock.IsGranted, clientLock.IsConverting, clientLock.Mode, clientLock.Token, clientLock.ReceivedValue) = (true, false, lockEvent.Mode, lockEvent.Token, lockEvent.IsInDoubt ? null : lockEvent.Value);
+        (clientLock.IsGranted, clientLock.IsConverting, clientLock.Mode, clientLock.FencingToken, clientLock.ReceivedValue) = (true, false, lockEvent.Mode, lockEvent.Token, lockEvent.IsInDoubt ? null : lockEvent.Value);
         StartUsingLock(clientLock);
     }
 
     /// <summary>Starts to use a granted lock, provided that the lease is valid.</summary>
     private void StartUsingLock(ContendedLock clientLock)
     {
-        if (!clientLock.IsGranted || clientLock.IsConverting || clientLock.Held == clientLock.Mode || !IsLeaseValid) return;
-        clientLock.Held = clientLock.Mode;
-        Grants++;
+        if (!clientLock.IsGranted || clientLock.IsConverting || clientLock.HeldMode == clientLock.Mode || !IsLeaseValid) return;
+        clientLock.HeldMode = clientLock.Mode;
+        GrantCount++;
         Trace($"holds {clientLock}");
         _checker.OnUseStarted(clientLock);
     }
@@ -166,9 +166,9 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     /// <summary>Responds when another client wants a lock: releases it if it is only cached, and otherwise reports that it is in use.</summary>
     private void HandleLockWanted(ContendedLock clientLock)
     {
-        clientLock.IsWanted = true;
+        clientLock.IsWantedByOtherClient = true;
         if (clientLock.IsCached) ReleaseLock(clientLock);
-        else if (_grantsOnNewDaemon is null) SendToDaemon((node, session, daemon) => node.UseLock(daemon.LocalTime, session, clientLock.Request, daemon));
+        else if (_grantsOnNewDaemon is null) SendToDaemon((node, session, daemon) => node.UseLock(daemon.LocalTime, session, clientLock.RequestId, daemon));
     }
 
     /// <summary>Abandons the current daemon and resumes the session on a random node. Returns false if the client does not migrate.</summary>
@@ -189,7 +189,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     private void CompleteMigration()
     {
         if (_grantsOnNewDaemon is not { } found) return;
-        if (_locks.Values.Any(clientLock => clientLock.IsGranted && !found.Contains(clientLock.Request)))
+        if (_locks.Values.Any(clientLock => clientLock.IsGranted && !found.Contains(clientLock.RequestId)))
         {
             LoseLocks("the new daemon does not know all of its locks");
             return;
@@ -198,21 +198,21 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         _previousConnection!.Close();   // not null: a migration is in progress
         (_previousConnection, _grantsOnNewDaemon) = (null, null);
         foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SendRelease(request);
-        foreach (var clientLock in _locks.Values.Where(static clientLock => clientLock is { WrittenValue: not null, IsInUse: true, Held: LockMode.Exclusive or LockMode.ProtectedWrite })) WriteValue(clientLock, clientLock.WrittenValue!);   // the previous daemon may not have submitted the write
+        foreach (var clientLock in _locks.Values.Where(static clientLock => clientLock is { WrittenValue: not null, IsInUse: true, HeldMode: LockMode.Exclusive or LockMode.ProtectedWrite })) WriteValue(clientLock, clientLock.WrittenValue!);   // the previous daemon may not have submitted the write
         foreach (var clientLock in _locks.Values.ToList())
         {
-            if (!_locks.ContainsKey(clientLock.Request)) continue;   // already released with the other locks of its job
+            if (!_locks.ContainsKey(clientLock.RequestId)) continue;   // already released with the other locks of its job
             if (clientLock.IsConverting) AbandonJob(_jobs.First(job => job.Locks.Contains(clientLock)));   // the client cannot know whether its conversion is still pending
-            else if (!found.Contains(clientLock.Request)) RequestLocks([clientLock]);
-            else if (clientLock.IsWanted) HandleLockWanted(clientLock);
+            else if (!found.Contains(clientLock.RequestId)) RequestLocks([clientLock]);
+            else if (clientLock.IsWantedByOtherClient) HandleLockWanted(clientLock);
         }
 
         RequestLeaseRenewal();
     }
 
-    private LockConnection Connect(Host daemon, LockConnection? previous)
+    private SimulatedLockConnection Connect(SimulatedHost daemon, SimulatedLockConnection? previous)
     {
-        var connection = new LockConnection(_world, daemon, () => _frozenUntil, previous);
+        var connection = new SimulatedLockConnection(_world, daemon, () => _frozenUntil, previous);
         _connections.Add(connection);
         return connection;
     }
@@ -221,7 +221,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     private void LoseLocks(string reason)
     {
         Trace($"lost its locks: {reason}");
-        if (_locks.Values.Any(static clientLock => clientLock.Held is not null)) _checker.OnLocksLost(this, reason, _connection!, _previousConnection is not null);   // not null: there was a session
+        if (_locks.Values.Any(static clientLock => clientLock.HeldMode is not null)) _checker.OnLocksLost(this, reason, _connection!, _previousConnection is not null);   // not null: there was a session
         CloseSession();
     }
 
@@ -239,7 +239,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     {
         foreach (var clientLock in _locks.Values)
         {
-            clientLock.Held = null;
+            clientLock.HeldMode = null;
             _checker.OnUseEnded(clientLock);
         }
 
@@ -251,7 +251,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
 
     private void SendRelease(ulong request) => SendToDaemon((node, session, daemon) => node.ReleaseLock(daemon.LocalTime, session, request, daemon));
 
-    private void SendToDaemon(Action<Node.MembershipNode, uint, Host> request)
+    private void SendToDaemon(Action<Node.MembershipNode, uint, SimulatedHost> request)
     {
         var connection = _connection!;   // not null: only called with a session
         connection.SendToDaemon((node, session) => request(node, session, connection.Daemon));

@@ -15,7 +15,7 @@ internal sealed partial class VirtualKeeper
     public void InjectDefect(string name, ProgramDefect defect)
     {
         _defects[name] = defect;
-        foreach (var start in _starts.Values.Where(start => start.Spec.Name == name && !start.IsWaiting)) ScheduleFailure(start);
+        foreach (var start in _resourceRuns.Values.Where(start => start.Spec.Name == name && !start.IsWaitingForEarlierRun)) ScheduleFailure(start);
     }
 
     /// <summary>Removes all defects and ends the processes that could not be stopped.</summary>
@@ -32,16 +32,16 @@ internal sealed partial class VirtualKeeper
         if (!_defects.TryGetValue(start.Spec.Name, out var defect)) return;
         RunWhenAwake(defect.FailsAfter, () =>
         {
-            if (!IsKnown(start) || start.IsStopping || start.HasLeaseExpired) return;
+            if (!IsRunTracked(start) || start.IsStopping || start.HasLeaseExpired) return;
             if (!_defects.ContainsKey(start.Spec.Name)) ScheduleStartCompletion(start);
             else if (defect.NeverStops) Stop(start);
-            else Finish(start, hasFailed: true, leaseEnded: false, "exit status 1");
+            else FinishResourceRun(start, hasFailed: true, leaseEnded: false, "exit status 1");
         });
     }
 
     private bool TryHangOnDefect(ResourceRun start)
     {
-        if (start.IsStuck || _defects.GetValueOrDefault(start.Spec.Name) is not { NeverStops: true }) return false;
+        if (start.IsStopHung || _defects.GetValueOrDefault(start.Spec.Name) is not { NeverStops: true }) return false;
         MarkHung(start);
         return true;
     }

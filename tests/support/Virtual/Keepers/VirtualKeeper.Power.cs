@@ -9,10 +9,10 @@ internal sealed partial class VirtualKeeper
     private const long MaxHangDuration = 60_000_000_000;
 
     private readonly List<FenceAgentRun> _fenceAgents = [];
-    private int _feederGeneration;   // generation of the loop that feeds the watchdog
+    private int _watchdogLoopGeneration;   // generation of the loop that feeds the watchdog
 
     /// <summary>The number of resource stops that have hung since the run began.</summary>
-    public int TimesStuck { get; private set; }
+    public int HungStopCount { get; private set; }
 
     /// <summary>A running fence agent that executes one fencing action.</summary>
     private sealed class FenceAgentRun(PowerOrder order, long deadline)
@@ -28,14 +28,14 @@ internal sealed partial class VirtualKeeper
     /// <param name="outlets">The fence devices of the target host.</param>
     /// <param name="deadline">The deadline, after which the fence agent no longer runs.</param>
     /// <param name="onResult">Receives the final power status, unless this keeper has died by then.</param>
-    public void RunFencingAction(PowerOrder order, Outlets outlets, long deadline, Action<PowerAnswer> onResult)
+    public void RunFencingAction(PowerOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerAnswer> onResult)
     {
         var agent = new FenceAgentRun(order, deadline);
         _fenceAgents.Add(agent);
         RunWhenAwake(NextCommandDelay(), () =>
         {
-            var duration = order.Deed == PowerDeed.Ask || TimeSinceKilled(agent) >= 0 ? 0 : outlets.Switch(order.Deed == PowerDeed.SwitchOn, host, () => TimeSinceKilled(agent));
-            var respondsAt = Math.Min(world.Now + duration + outlets.NextDelay(), Math.Max(deadline, world.Now));
+            var duration = order.Deed == PowerDeed.Ask || TimeSinceKilled(agent) >= 0 ? 0 : outlets.SwitchPower(order.Deed == PowerDeed.SwitchOn, host, () => TimeSinceKilled(agent));
+            var respondsAt = Math.Min(world.Now + duration + outlets.NextResponseDelay(), Math.Max(deadline, world.Now));
             RunWhenAwake(respondsAt - world.Now, () =>
             {
                 var status = TimeSinceKilled(agent) < 0 ? outlets.Status : PowerAnswer.Unknown;
@@ -46,7 +46,7 @@ internal sealed partial class VirtualKeeper
     }
 
     /// <summary>Returns true if this keeper is currently powering off the given host.</summary>
-    public bool IsSwitchingOff(Host other)
+    public bool IsFencingHost(SimulatedHost other)
     {
         foreach (var agent in _fenceAgents)
         {
@@ -57,23 +57,23 @@ internal sealed partial class VirtualKeeper
     }
 
     /// <summary>Arms this host's watchdog and starts feeding it.</summary>
-    public void ArmWatchdog(Watchdog watchdog)
+    public void ArmWatchdog(SimulatedWatchdog watchdog)
     {
         if (watchdog.IsArmed) return;
         watchdog.Feed();
-        ScheduleFeed(watchdog, ++_feederGeneration, isAllowed: true);
+        ScheduleWatchdogFeed(watchdog, ++_watchdogLoopGeneration, isAllowed: true);
     }
 
     /// <summary>Ends all resource processes whose stop has hung.</summary>
     public void EndHungProcesses()
     {
-        foreach (var start in _starts.Values.ToArray()) EndHungProcesses(start);
+        foreach (var start in _resourceRuns.Values.ToArray()) EndHungProcesses(start);
     }
 
     /// <summary>Reports all hung stops again, because a new daemon does not know of them.</summary>
     public void ReportHungStops()
     {
-        foreach (var start in _starts.Values.Where(static start => start.IsStuck)) ReportHungStops(start);
+        foreach (var start in _resourceRuns.Values.Where(static start => start.IsStopHung)) ReportHungStops(start);
     }
 
     /// <summary>Returns the nanoseconds since the fence agent was killed, or a negative value if it is still running.</summary>
@@ -87,16 +87,16 @@ internal sealed partial class VirtualKeeper
     }
 
     /// <summary>Schedules the next watchdog feed. After the lease has expired, the keeper feeds only if no exclusive resource is left. A keeper that froze just before a feed completes that feed when it wakes, even if the lease has expired.</summary>
-    private void ScheduleFeed(Watchdog watchdog, int generation, bool isAllowed) => world.ScheduleAt(world.Now + watchdog.FeedInterval, () =>
+    private void ScheduleWatchdogFeed(SimulatedWatchdog watchdog, int generation, bool isAllowed) => world.ScheduleAt(world.Now + watchdog.FeedInterval, () =>
     {
         var run = _generation;
-        if (generation != _feederGeneration) return;
+        if (generation != _watchdogLoopGeneration) return;
         if (!IsUnavailable) Feed();
         else world.ScheduleAt(_unavailableUntil, Wake);
 
         void Wake()
         {
-            if (generation != _feederGeneration) return;
+            if (generation != _watchdogLoopGeneration) return;
             if (IsUnavailable)
             {
                 world.ScheduleAt(_unavailableUntil, Wake);
@@ -109,16 +109,16 @@ internal sealed partial class VirtualKeeper
 
         void Feed()
         {
-            var mayFeed = world.Now < _leaseEnd || !_starts.Values.Any(static start => start.Spec.Exclusive);
+            var mayFeed = world.Now < _leaseEnd || !_resourceRuns.Values.Any(static start => start.Spec.Exclusive);
             if (mayFeed) watchdog.Feed();
-            ScheduleFeed(watchdog, generation, mayFeed);
+            ScheduleWatchdogFeed(watchdog, generation, mayFeed);
         }
     });
 
     /// <summary>Decides at random whether a stop hangs, as for a process that cannot be killed because its disk does not respond.</summary>
     private bool TryHangAtRandom(ResourceRun start)
     {
-        if (start.IsStuck || world.AreFencingFaultsOver || !start.Spec.FencesOnStopFailure || world.Power is not { } power || !random.Chance(power.HungStopRate)) return start.IsStuck;
+        if (start.IsStopHung || world.AreFencingFaultsOver || !start.Spec.FencesOnStopFailure || world.FencingOptions is not { } power || !random.Chance(power.HungStopRate)) return start.IsStopHung;
         MarkHung(start);
         world.ScheduleAt(world.Now + RandomDelay(MinHangDuration, MaxHangDuration), () => EndHungProcesses(start));
         return true;
@@ -126,22 +126,22 @@ internal sealed partial class VirtualKeeper
 
     private void MarkHung(ResourceRun start)
     {
-        start.IsStuck = true;
-        TimesStuck++;
+        start.IsStopHung = true;
+        HungStopCount++;
         world.Trace(host, $"cannot stop {start.Spec.Name} ({start.StartNumber:x})");
         RunWhenAwake(Delays!.MaxStopTime, () => ReportHungStops(start));   // not null: without configured delays, every stop completes immediately
     }
 
     private void ReportHungStops(ResourceRun start)
     {
-        if (IsKnown(start) && start.IsStuck) host.DeliverToNode(host.Generation, node => node.OnResourceTroubled(host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.Stuck, "the process does not exit"), host));
+        if (IsRunTracked(start) && start.IsStopHung) host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceTroubled(host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.Stuck, "the process does not exit"), host));
     }
 
     private void EndHungProcesses(ResourceRun start)
     {
-        if (!IsKnown(start) || !start.IsStuck) return;
-        start.IsStuck = false;
+        if (!IsRunTracked(start) || !start.IsStopHung) return;
+        start.IsStopHung = false;
         Processes.Remove(start.StartNumber);
-        RunWhenAwake(0, () => { if (IsKnown(start)) Finish(start, hasFailed: start.HasLeaseExpired, leaseEnded: start.HasLeaseExpired, "the process finally exited"); });
+        RunWhenAwake(0, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: start.HasLeaseExpired, leaseEnded: start.HasLeaseExpired, "the process finally exited"); });
     }
 }

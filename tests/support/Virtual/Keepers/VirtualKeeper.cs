@@ -4,7 +4,7 @@ namespace Membership.Virtual;
 
 /// <summary>The simulated keeper (privileged resource executor) of a host. Like src/Keeper, it is a separate process that starts and stops resources for the daemon and stops all of them when the lease expires.</summary>
 /// <remarks>The keeper can freeze or die while its resource processes keep running. On waking or restarting, it first stops the resources that the lease no longer covers.</remarks>
-internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom random)
+internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHost host, SeededRandom random)
 {
     private const long CommandDelay = 300_000;
     private const long StepDelay = 4_000_000;
@@ -12,11 +12,11 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     /// <summary>The maximum number of end reports that <see cref="GetEndReport"/> remembers.</summary>
     private const int MaxEndReports = 1024;
 
-    private readonly SortedDictionary<(string Name, ulong StartNumber), ResourceRun> _starts = new(Comparer<(string Name, ulong StartNumber)>.Create(static (left, right) =>
+    private readonly SortedDictionary<(string Name, ulong StartNumber), ResourceRun> _resourceRuns = new(Comparer<(string Name, ulong StartNumber)>.Create(static (left, right) =>
         string.CompareOrdinal(left.Name, right.Name) is var order and not 0 ? order : left.StartNumber.CompareTo(right.StartNumber)));
 
     private readonly SortedDictionary<ulong, Operation.Ended> _endReports = [];
-    private readonly SortedDictionary<string, Operation.Ended> _ended = new(StringComparer.Ordinal);   // how the last run of each resource ended
+    private readonly SortedDictionary<string, Operation.Ended> _lastEndReports = new(StringComparer.Ordinal);   // how the last run of each resource ended
     private long _leaseEnd;
     private bool _isLeaseWatched;
     private bool _isRestartGraceActive;
@@ -37,7 +37,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         public required int KeeperGeneration { get; init; }
 
         /// <summary>True while the start waits for an earlier run of the same resource to end.</summary>
-        public bool IsWaiting { get; set; } = true;
+        public bool IsWaitingForEarlierRun { get; set; } = true;
 
         public bool IsRunning { get; set; }
 
@@ -47,31 +47,31 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         public bool HasLeaseExpired { get; set; }
 
         /// <summary>True if the stop has hung, so that only a power-off is certain to end the resource.</summary>
-        public bool IsStuck { get; set; }
+        public bool IsStopHung { get; set; }
     }
 
     /// <summary>The resource processes that really run on this host.</summary>
     public ResourceProcesses Processes { get; } = new();
 
     /// <summary>The number of resource starts since the simulation began.</summary>
-    public int StartCount { get; private set; }
+    public int ResourceStartCount { get; private set; }
 
     /// <summary>True while the keeper is frozen or not running.</summary>
     public bool IsUnavailable => world.Now < _unavailableUntil;
 
     /// <summary>The earliest time at which the keeper can act.</summary>
-    public long AwakeAt => Math.Max(world.Now, _unavailableUntil);
+    public long AvailableAt => Math.Max(world.Now, _unavailableUntil);
 
     /// <summary>The resources that the keeper holds, as it reports them to a daemon.</summary>
-    public IReadOnlyList<HeldResource> HeldResources => [.. _starts.Values.Select(start => new HeldResource(host.Id, start.Spec.Name, start.StartNumber, start.IsRunning && !start.IsStopping))];
+    public IReadOnlyList<HeldResource> HeldResources => [.. _resourceRuns.Values.Select(start => new HeldResource(host.Id, start.Spec.Name, start.StartNumber, start.IsRunning && !start.IsStopping))];
 
     /// <summary>How the last run of each resource ended, for a daemon that may have missed the report.</summary>
-    public IReadOnlyList<Operation.Ended> Ended => [.. _ended.Values];
+    public IReadOnlyList<Operation.Ended> LastEndReports => [.. _lastEndReports.Values];
 
     /// <summary>Returns the last end report that the keeper sent for a start number, or null if there is none.</summary>
     public Operation.Ended? GetEndReport(ulong startNumber) => _endReports.GetValueOrDefault(startNumber);
 
-    private KeeperDelays? Delays => world.Keepers;
+    private KeeperDelays? Delays => world.KeeperTiming;
 
     /// <summary>Returns the lease expiry if the lease currently covers a run of the resource, and otherwise null.</summary>
     /// <param name="name">The resource name.</param>
@@ -79,9 +79,9 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     public long? GetLeaseExpiry(string name, uint minProtocolVersion = 0)
     {
         if (world.Now >= _leaseEnd) return null;
-        foreach (var start in _starts.Values)
+        foreach (var start in _resourceRuns.Values)
         {
-            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaiting: false } && start.ProtocolVersion >= minProtocolVersion) return _leaseEnd;
+            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaitingForEarlierRun: false } && start.ProtocolVersion >= minProtocolVersion) return _leaseEnd;
         }
 
         return null;
@@ -143,13 +143,13 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     }
 
     /// <summary>Discards all keeper state and processes, after the host was replaced or lost power.</summary>
-    public void Clear()
+    public void ClearStateAndProcesses()
     {
-        (_generation, _feederGeneration) = (_generation + 1, _feederGeneration + 1);
+        (_generation, _watchdogLoopGeneration) = (_generation + 1, _watchdogLoopGeneration + 1);
         host.Watchdog?.Disarm();
         KillFenceAgents(world.Now);
-        _starts.Clear();
-        _ended.Clear();
+        _resourceRuns.Clear();
+        _lastEndReports.Clear();
         Processes.KillAll();
         (_leaseEnd, _unavailableUntil, _isRestartGraceActive) = (0, 0, false);
     }
@@ -159,7 +159,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     {
         if (!IsUnavailable) return;
         _unavailableUntil = world.Now;
-        Reconcile();
+        CatchUpOnMissedEvents();
     }
 
     private void MakeUnavailable(long duration, string how)
@@ -167,7 +167,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         world.Trace(host, $"its keeper {how} for {duration / 1_000_000} ms");
         _unavailableUntil = Math.Max(_unavailableUntil, world.Now + duration);
         var awake = _unavailableUntil;
-        world.ScheduleAt(awake, () => { if (awake == _unavailableUntil) Reconcile(); });
+        world.ScheduleAt(awake, () => { if (awake == _unavailableUntil) CatchUpOnMissedEvents(); });
     }
 
     /// <summary>Returns the delay until the next command is executed. Commands arrive through one socket, so a frozen keeper executes them in order when it wakes.</summary>
@@ -178,7 +178,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         return _lastCommandAt - world.Now;
     }
 
-    private long RandomDelay(long min, long max) => (long)random.LogBetween(min, Math.Max(min, max));
+    private long RandomDelay(long min, long max) => (long)random.NextLogUniform(min, Math.Max(min, max));
 
     /// <summary>Schedules an action for when the keeper is awake. The action is dropped if the keeper has been restarted by then.</summary>
     private void RunWhenAwake(long after, Action action)
@@ -193,15 +193,15 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     }
 
     /// <summary>Catches up on the lease expiry and process exits that happened while the keeper was frozen or not running.</summary>
-    private void Reconcile()
+    private void CatchUpOnMissedEvents()
     {
         if (world.Now >= _leaseEnd) HandleLeaseExpiry();
-        foreach (var start in _starts.Values.ToArray())
+        foreach (var start in _resourceRuns.Values.ToArray())
         {
-            if (start is { IsWaiting: true, HasLeaseExpired: false } && start.KeeperGeneration == _generation) continue;
-            if (start.IsStuck && Processes.Contains(start.StartNumber)) ReportHungStops(start);
-            else if (start.HasLeaseExpired) Finish(start, hasFailed: true, leaseEnded: true, "the lease is over");
-            else if (!Processes.Contains(start.StartNumber)) Finish(start, hasFailed: !start.IsStopping, leaseEnded: false, start.IsStopping ? "it was stopped" : "it ended by itself");
+            if (start is { IsWaitingForEarlierRun: true, HasLeaseExpired: false } && start.KeeperGeneration == _generation) continue;
+            if (start.IsStopHung && Processes.Contains(start.StartNumber)) ReportHungStops(start);
+            else if (start.HasLeaseExpired) FinishResourceRun(start, hasFailed: true, leaseEnded: true, "the lease is over");
+            else if (!Processes.Contains(start.StartNumber)) FinishResourceRun(start, hasFailed: !start.IsStopping, leaseEnded: false, start.IsStopping ? "it was stopped" : "it ended by itself");
             else if (start.IsStopping) Stop(start);
             else if (!start.IsRunning) ScheduleStartCompletion(start);
         }
@@ -212,8 +212,8 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     private void StartResource(ResourceSpec spec, ulong startNumber, uint protocolVersion, long until)
     {
         var name = spec.Name;
-        if (_starts.ContainsKey((name, startNumber))) return;
-        if (Delays is not null && _ended.GetValueOrDefault(name) is { } ended && ended.StartNumber == startNumber)
+        if (_resourceRuns.ContainsKey((name, startNumber))) return;
+        if (Delays is not null && _lastEndReports.GetValueOrDefault(name) is { } ended && ended.StartNumber == startNumber)
         {
             ReportEnded(ended);
             return;
@@ -225,32 +225,32 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
             return;
         }
 
-        foreach (var older in _starts.Values.Where(start => start.Spec.Name == name && !start.IsStopping).ToList())
+        foreach (var older in _resourceRuns.Values.Where(start => start.Spec.Name == name && !start.IsStopping).ToList())
         {
             if (Delays is null) RemoveRun(older);
             else StopResource(name, older.StartNumber);
         }
 
         var next = new ResourceRun(spec, startNumber, protocolVersion) { KeeperGeneration = _generation };
-        _starts.Add((name, startNumber), next);
-        _ended.Remove(name);
-        Launch(next);
+        _resourceRuns.Add((name, startNumber), next);
+        _lastEndReports.Remove(name);
+        LaunchResource(next);
     }
 
     /// <summary>Launches a resource as soon as no earlier run of it is left.</summary>
-    private void Launch(ResourceRun next)
+    private void LaunchResource(ResourceRun next)
     {
-        if (!IsKnown(next) || !next.IsWaiting) return;
-        if (_starts.Values.Any(start => start != next && start.Spec.Name == next.Spec.Name))
+        if (!IsRunTracked(next) || !next.IsWaitingForEarlierRun) return;
+        if (_resourceRuns.Values.Any(start => start != next && start.Spec.Name == next.Spec.Name))
         {
-            RunWhenAwake(StepDelay, () => Launch(next));
+            RunWhenAwake(StepDelay, () => LaunchResource(next));
             return;
         }
 
         world.CheckResourceStart(host, next.Spec, next.StartNumber, next.ProtocolVersion);
-        next.IsWaiting = false;
+        next.IsWaitingForEarlierRun = false;
         Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber, next.ProtocolVersion));
-        StartCount++;
+        ResourceStartCount++;
         world.Trace(host, $"starts {next.Spec.Name} ({next.StartNumber:x})");
         if (!FailsToStart(next)) ScheduleStartCompletion(next);
         ScheduleFailure(next);
@@ -258,17 +258,17 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
 
     private void ScheduleStartCompletion(ResourceRun start) => RunWhenAwake(Delays is { } delays ? RandomDelay(StepDelay, delays.MaxStartTime) : StepDelay, () =>
     {
-        if (!IsKnown(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning || !Processes.Contains(start.StartNumber)) return;
+        if (!IsRunTracked(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning || !Processes.Contains(start.StartNumber)) return;
         start.IsRunning = true;
-        host.DeliverToNode(host.Generation, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
+        host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
     });
 
-    private bool IsKnown(ResourceRun start) => _starts.TryGetValue((start.Spec.Name, start.StartNumber), out var known) && known == start;
+    private bool IsRunTracked(ResourceRun start) => _resourceRuns.TryGetValue((start.Spec.Name, start.StartNumber), out var known) && known == start;
 
     private void StopResource(string name, ulong startNumber)
     {
-        if (!_starts.TryGetValue((name, startNumber), out var start)) ReportEnded(new Operation.Ended(name, startNumber, false, false, "nothing of it runs here"));
-        else if (start.IsWaiting) Finish(start, hasFailed: false, leaseEnded: false, "it was stopped");
+        if (!_resourceRuns.TryGetValue((name, startNumber), out var start)) ReportEnded(new Operation.Ended(name, startNumber, false, false, "nothing of it runs here"));
+        else if (start.IsWaitingForEarlierRun) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped");
         else if (!start.IsStopping) Stop(start);
     }
 
@@ -280,17 +280,17 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         var duration = RandomDelay(StepDelay, Delays!.MaxStopTime);   // not null: without configured delays, every stop completes immediately
         world.Trace(host, $"stops {start.Spec.Name} ({start.StartNumber:x}), which takes {duration / 1_000_000} ms");
         world.ScheduleAt(world.Now + duration, () => Processes.Remove(start.StartNumber));
-        RunWhenAwake(duration, () => { if (IsKnown(start)) Finish(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
+        RunWhenAwake(duration, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
     }
 
     private void StopImmediately(string name, ulong startNumber)
     {
-        if (_starts.TryGetValue((name, startNumber), out var start)) RemoveRun(start);
+        if (_resourceRuns.TryGetValue((name, startNumber), out var start)) RemoveRun(start);
         world.Trace(host, $"stopped {name} ({startNumber:x})");
         ReportEnded(new Operation.Ended(name, startNumber, false, false, "it was stopped"));
     }
 
-    private void Finish(ResourceRun start, bool hasFailed, bool leaseEnded, string reason)
+    private void FinishResourceRun(ResourceRun start, bool hasFailed, bool leaseEnded, string reason)
     {
         RemoveRun(start);
         world.Trace(host, leaseEnded ? $"stops {start.Spec.Name}: the lease expired" : $"has no process left of {start.Spec.Name} ({start.StartNumber:x}): {reason}");
@@ -300,20 +300,20 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     /// <summary>Removes the record of a resource run and kills its remaining process.</summary>
     private void RemoveRun(ResourceRun start)
     {
-        _starts.Remove((start.Spec.Name, start.StartNumber));
+        _resourceRuns.Remove((start.Spec.Name, start.StartNumber));
         Processes.Remove(start.StartNumber);
     }
 
     private void ReportEnded(Operation.Ended ended)
     {
         if (_endReports.Count >= MaxEndReports) _endReports.Remove(_endReports.Keys.First());
-        _ended[ended.Name] = _endReports[ended.StartNumber] = ended;
-        host.DeliverToNode(host.Generation, node => node.OnResourceEnded(host.LocalTime, ended, host));
+        _lastEndReports[ended.Name] = _endReports[ended.StartNumber] = ended;
+        host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceEnded(host.LocalTime, ended, host));
     }
 
     private void WatchLease()
     {
-        if (_isLeaseWatched || !_starts.Values.Any(static start => !start.HasLeaseExpired)) return;
+        if (_isLeaseWatched || !_resourceRuns.Values.Any(static start => !start.HasLeaseExpired)) return;
         _isLeaseWatched = true;
         world.ScheduleAt(_leaseEnd, () =>
         {
@@ -326,10 +326,10 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     /// <summary>Handles lease expiry. The resources count as released at once, as a virtual IP would be; an awake keeper also stops their processes.</summary>
     private void HandleLeaseExpiry()
     {
-        foreach (var start in _starts.Values.ToArray())
+        foreach (var start in _resourceRuns.Values.ToArray())
         {
             start.HasLeaseExpired = true;
-            if (!IsUnavailable && !start.IsStuck) Finish(start, hasFailed: true, leaseEnded: true, "the lease is over");
+            if (!IsUnavailable && !start.IsStopHung) FinishResourceRun(start, hasFailed: true, leaseEnded: true, "the lease is over");
         }
     }
 }

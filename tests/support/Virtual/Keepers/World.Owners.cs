@@ -3,7 +3,7 @@ using Membership.Failover;
 namespace Membership.Virtual;
 
 /// <content>Checks the resource ownership invariants with a global view of all hosts at the same instant.</content>
-public sealed partial class World
+public sealed partial class SimulatedCluster
 {
     /// <summary>
     /// Checks the invariants for a resource start.
@@ -12,12 +12,12 @@ public sealed partial class World
     /// I51: an exclusive resource starts only if none of its processes is left on any host, whatever a keeper or a lease claims.
     /// I57: no resource starts on a node that is about to be fenced.
     /// </summary>
-    internal void CheckResourceStart(Host host, ResourceSpec spec, ulong startNumber, uint protocolVersion)
+    internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber, uint protocolVersion)
     {
-        if (Keepers is not null && protocolVersion == 0) return;
-        if (ChecksStartsBeforeFencing && protocolVersion >= 2 && Hosts.FirstOrDefault(other => other.Keeper.IsSwitchingOff(host)) is { } fencer)
+        if (KeeperTiming is not null && protocolVersion == 0) return;
+        if (ChecksStartsBeforeFencing && protocolVersion >= 2 && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
             throw new InvariantViolationException("I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
-        var minProtocolVersion = Keepers is null ? 0u : 1;
+        var minProtocolVersion = KeeperTiming is null ? 0u : 1;
         foreach (var other in Hosts)
         {
             if (other != host && !spec.ServesBothSides && other.Keeper.GetLeaseExpiry(spec.Name, minProtocolVersion) is { } until)

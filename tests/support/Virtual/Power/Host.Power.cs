@@ -6,7 +6,7 @@ using Membership.Totem;
 namespace Membership.Virtual;
 
 /// <summary>Simulates a host's power state and the fencing actions that its node runs through its keeper.</summary>
-public sealed partial class Host
+public sealed partial class SimulatedHost
 {
     /// <summary>The first protocol version that supports fencing. Older daemons use neither fence devices nor watchdogs.</summary>
     private const uint FencingProtocolVersion = 2;
@@ -15,21 +15,21 @@ public sealed partial class Host
     private long _fencingNeededUntil;   // the last time at which this node's resource table required fencing
 
     /// <summary>The fence devices of this host, or null if it has none.</summary>
-    internal Outlets? Outlets { get; }
+    internal SimulatedPowerOutlets? Outlets { get; }
 
-    internal Watchdog? Watchdog { get; }
+    internal SimulatedWatchdog? Watchdog { get; }
 
     /// <summary>True if the host has mains power, so that it runs unless it has been fenced.</summary>
-    internal bool HasMains { get; private set; } = true;
+    internal bool HasMainsPower { get; private set; } = true;
 
     /// <summary>True if fence devices have cut the host's power. The host stays off until it is powered on again.</summary>
-    public bool IsSwitchedOff => Outlets is { AreOff: true };
+    public bool IsPoweredOffByFencing => Outlets is { AreAllOff: true };
 
     /// <summary>How many times this host has been fenced since the run began.</summary>
-    public int TimesSwitchedOff { get; private set; }
+    public int TimesFenced { get; private set; }
 
     /// <summary>How many times the watchdog has reset this host.</summary>
-    public int TimesReset { get; private set; }
+    public int WatchdogResetCount { get; private set; }
 
     /// <summary>True if this host has a watchdog.</summary>
     public bool HasWatchdog => Watchdog is not null;
@@ -41,15 +41,15 @@ public sealed partial class Host
     public void DisableFenceDevices(long duration) => Outlets?.MakeUnresponsive(duration);
 
     /// <summary>Powers the host on manually, as an operator on site would.</summary>
-    public void SwitchOnByHand() => Outlets?.SwitchOnByHand();
+    public void PowerOnManually() => Outlets?.PowerOnManually();
 
     /// <summary>Returns the global time at which the given number of nanoseconds will have passed on this host's clock.</summary>
     internal long GlobalTimeAfter(long nanoseconds) => ToGlobalTime(new Instant(LocalTime.Nanoseconds + nanoseconds));
 
     /// <summary>Handles this host being fenced by another node.</summary>
-    internal void OnFenced(Host fencer)
+    internal void OnFenced(SimulatedHost fencer)
     {
-        TimesSwitchedOff++;
+        TimesFenced++;
         _fencedBy.Add(fencer.Id);
         PowerOff();
         _world.CheckNotAllFenced(fencer, this);
@@ -59,23 +59,23 @@ public sealed partial class Host
     internal void ResetByWatchdog()
     {
         _world.Trace(this, "is reset by its watchdog");
-        TimesReset++;
+        WatchdogResetCount++;
         PowerOff();
         ScheduleBoot();
     }
 
     /// <summary>Schedules the automatic boot of the host after its power has returned.</summary>
-    internal void ScheduleBoot() => _world.ScheduleAt(_world.Now + (long)_random.LogBetween(100e6, _world.Power!.MaxBootTime), () =>   // not null: only fence devices and watchdogs call this
+    internal void ScheduleBoot() => _world.ScheduleAt(_world.Now + (long)_random.NextLogUniform(100e6, _world.FencingOptions!.MaxBootTime), () =>   // not null: only fence devices and watchdogs call this
     {
-        if (_isWithoutPower && HasMains) Start(hasDisk: true);
+        if (_isWithoutPower && HasMainsPower) Start(hasDisk: true);
     });
 
     /// <summary>Passes the fencing configuration to the node, as the daemon does at startup.</summary>
     private void DeliverFencingPlan(MembershipNode node)
     {
-        if (_world.Power is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
+        if (_world.FencingOptions is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
         var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null).Select(host => new PowerTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
-        node.OnPowerPlan(LocalTime, new PowerPlan([.. targets], power.Delay, ForLocks: false), this);
+        node.OnPowerPlan(LocalTime, new PowerPlan([.. targets], power.TwoNodeFencingDelay, ForLocks: false), this);
     }
 
     /// <summary>Arms the watchdog once the keeper responds, and reports it to the node. The other nodes must know of the watchdog before they assign resources to this one.</summary>
@@ -92,7 +92,7 @@ public sealed partial class Host
         if (_world.TraceSink is not null) _world.Trace(this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
         if (order.Deed == PowerDeed.SwitchOff) _world.CheckFencingDecision(this, target);
         if (!IsKeeperConnected || target.Outlets is not { } outlets) return;   // the node continues when the action times out
-        var generation = Generation;
+        var generation = DaemonGeneration;
         Keeper.RunFencingAction(order, outlets, ToGlobalTime(LocalTime + order.Within), status =>
         {
             if (_world.TraceSink is not null) _world.Trace(this, $"receives power status {status} for node {order.Node}");
@@ -101,7 +101,7 @@ public sealed partial class Host
     }
 
     /// <summary>Returns true if the other host fenced this one and the two have not shared a view since.</summary>
-    internal bool HasNotRejoinedSinceFencedBy(Host other) => _fencedBy.Contains(other.Id);
+    internal bool HasNotRejoinedSinceFencedBy(SimulatedHost other) => _fencedBy.Contains(other.Id);
 
     /// <summary>Returns true if this node's resource table has contained a reason for fencing at some time since the given instant.</summary>
     internal bool NeededFencingSince(long instant) => _fencingNeededUntil >= instant;
@@ -110,7 +110,7 @@ public sealed partial class Host
 
     private void TrackFencingNeed(FailoverState state)
     {
-        if (_world.Power is null) return;
+        if (_world.FencingOptions is null) return;
         var isNeeded = state.IsPrimary && state.Resources.Any(static resource => resource is { Spec.Exclusive: true, State: ResourceState.Blocked or ResourceState.Stopping });
         if (isNeeded) _fencingNeededUntil = long.MaxValue;
         else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;

@@ -6,7 +6,7 @@ namespace Membership.Virtual;
 public sealed record VirtualFencingOptions
 {
     /// <summary>The number of power supplies of each host, each with a switched outlet. A host with 0 cannot be fenced.</summary>
-    public required IReadOnlyList<int> Supplies { get; init; }
+    public required IReadOnlyList<int> PowerSupplyCounts { get; init; }
 
     /// <summary>The status that the devices report for a host that has lost mains power.</summary>
     public required PowerAnswer StatusAfterPowerLoss { get; init; }
@@ -15,7 +15,7 @@ public sealed record VirtualFencingOptions
     public required TimeSpan PowerOffTimeout { get; init; }
 
     /// <summary>In a partitioned two-node cluster, how long the node that ran fewer resources waits before it fences.</summary>
-    public required TimeSpan Delay { get; init; }
+    public required TimeSpan TwoNodeFencingDelay { get; init; }
 
     /// <summary>The maximum delay of a slow fence device. Most operations are much faster.</summary>
     public required long MaxSwitchTime { get; init; }

@@ -3,19 +3,19 @@ using Membership.Links;
 namespace Membership.Virtual;
 
 /// <content>Checks the fencing invariants with a global view of all hosts at the same instant.</content>
-public sealed partial class World
+public sealed partial class SimulatedCluster
 {
     /// <summary>After this uptime in nanoseconds, a node may fence nodes that it has never seen. The value allows for a fast clock.</summary>
     private const long StartupFencingDelay = 100_000_000_000;
 
-    private readonly SortedSet<NodeId> _fencingRequested = [];
+    private readonly SortedSet<NodeId> _nodesWithFencingRequest = [];
 
-    internal VirtualFencingOptions? Power => _options.Power;
+    internal VirtualFencingOptions? FencingOptions => _options.Fencing;
 
-    public FencingStatistics FencingStatistics => new(Hosts.Sum(static host => host.TimesSwitchedOff), Hosts.Sum(static host => host.TimesReset), Hosts.Sum(static host => host.Keeper.TimesStuck));
+    public FencingStatistics FencingStatistics => new(Hosts.Sum(static host => host.TimesFenced), Hosts.Sum(static host => host.WatchdogResetCount), Hosts.Sum(static host => host.Keeper.HungStopCount));
 
     /// <summary>The maximum time in nanoseconds from power-on until a host's daemon starts.</summary>
-    public long MaxBootTime => Power?.MaxBootTime ?? 0;
+    public long MaxBootTime => FencingOptions?.MaxBootTime ?? 0;
 
     /// <summary>True once fence devices work reliably and resource stops no longer hang.</summary>
     internal bool AreFencingFaultsOver { get; private set; }
@@ -32,13 +32,13 @@ public sealed partial class World
     }
 
     /// <summary>Records that an operator has requested fencing of a node, so that it may be fenced even if no resource waits for it.</summary>
-    public void RecordFencingRequest(NodeId node) => _fencingRequested.Add(node);
+    public void RecordFencingRequest(NodeId node) => _nodesWithFencingRequest.Add(node);
 
     /// <summary>True if an operator has requested fencing of any node during this run.</summary>
-    public bool WasAnyFencingRequested => _fencingRequested.Count > 0;
+    public bool WasAnyFencingRequested => _nodesWithFencingRequest.Count > 0;
 
     /// <summary>Returns true if an operator has requested fencing of this node during this run.</summary>
-    public bool WasFencingRequested(NodeId node) => _fencingRequested.Contains(node);
+    public bool WasFencingRequested(NodeId node) => _nodesWithFencingRequest.Contains(node);
 
     /// <summary>Enables the check of I57. Set it if only one partition at a time can be quorate, so that placement always knows which node is about to be fenced.</summary>
     public bool ChecksStartsBeforeFencing { get; set; }
@@ -47,18 +47,18 @@ public sealed partial class World
     /// Checks a node's decision to fence another. I53: a node does not fence the node that fenced it until the two have shared a view again; otherwise they would fence each other in an endless loop.
     /// I55: a node is fenced only if an exclusive resource waits for it or failed to stop on it, or if the node can be quorate alone.
     /// </summary>
-    internal void CheckFencingDecision(Host fencer, Host target)
+    internal void CheckFencingDecision(SimulatedHost fencer, SimulatedHost target)
     {
         if (WasFencingRequested(target.Id)) return;
         if (fencer.HasNotRejoinedSinceFencedBy(target) && Now - fencer.PoweredOnAt < StartupFencingDelay)
             throw new InvariantViolationException("I53", $"node {fencer.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
-        if (fencer.Node!.Quorum.QuorateAlone.Contains(target.Id)) return;   // not null: the node is the caller
-        if (!fencer.NeededFencingSince(Now - (long)(Power!.PowerOffTimeout * 3).TotalNanoseconds)) throw new InvariantViolationException("I55", $"node {fencer.Id} fences node {target.Id} although no resource requires it");   // not null: there are devices
+        if (fencer.Node!.Quorum.NodesQuorateAlone.Contains(target.Id)) return;   // not null: the node is the caller
+        if (!fencer.NeededFencingSince(Now - (long)(FencingOptions!.PowerOffTimeout * 3).TotalNanoseconds)) throw new InvariantViolationException("I55", $"node {fencer.Id} fences node {target.Id} although no resource requires it");   // not null: there are devices
     }
 
     /// <summary>Checks I54: at least one host is not fenced, so that it can power the others on again.</summary>
-    internal void CheckNotAllFenced(Host fencer, Host target)
+    internal void CheckNotAllFenced(SimulatedHost fencer, SimulatedHost target)
     {
-        if (Hosts.All(static host => host.IsSwitchedOff)) throw new InvariantViolationException("I54", $"node {fencer.Id} fenced node {target.Id}, and now all hosts are powered off");
+        if (Hosts.All(static host => host.IsPoweredOffByFencing)) throw new InvariantViolationException("I54", $"node {fencer.Id} fenced node {target.Id}, and now all hosts are powered off");
     }
 }

@@ -77,7 +77,7 @@ public sealed class BrowserTests
     private static Process OpenBrowser(string url)
     {
         var folder = Environment.GetEnvironmentVariable("REWRITE") == "1" ? "docs" : ".build";
-        var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(DaemonProgram.RepositoryRoot, folder, "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(ExecutablesUnderTest.RepositoryRoot, folder, "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["NODE_PATH"] = BrowserFactAttribute.Modules;
         return Process.Start(start)!;   // The result is null only with UseShellExecute.
     }
@@ -109,9 +109,9 @@ public sealed class BrowserFactAttribute : FactAttribute
 {
     public BrowserFactAttribute()
     {
-        if (Command.Find("chromium") is null || Command.Find("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "No browser found. ./test.sh system installs playwright-core and Debian's chromium and nodejs.";
+        if (ExternalCommand.FindExecutable("chromium") is null || ExternalCommand.FindExecutable("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "No browser found. ./test.sh system installs playwright-core and Debian's chromium and nodejs.";
     }
 
     /// <summary>The directory into which test.sh restores the Node.js packages.</summary>
-    public static string Modules { get; } = Path.Combine(DaemonProgram.RepositoryRoot, ".build", "interop", "node_modules");
+    public static string Modules { get; } = Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build", "interop", "node_modules");
 }

@@ -5,13 +5,13 @@ namespace Membership.EndToEnd.Diagnosis;
 
 /// <summary>A cluster layout, set up as in the manual, with a service that prefers n1. The service is a virtual IP and a systemd unit that responds with its host name.</summary>
 /// <param name="HostNames">The host names. Nodes are named n1, n2 and so on. A host named witness runs the witness.</param>
-/// <param name="Links">The number of network links per host.</param>
+/// <param name="LinkCount">The number of network links per host.</param>
 /// <param name="Quorum">The value of <c>quorum</c> in the configuration file.</param>
 /// <param name="ExtraResources">Additional lines for the <c>resources</c> section.</param>
 /// <param name="ExtraServiceKeys">Additional YAML keys for both resources of the service.</param>
-internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Links, string Quorum, string ExtraResources = "", string ExtraServiceKeys = "")
+internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int LinkCount, string Quorum, string ExtraResources = "", string ExtraServiceKeys = "")
 {
-    private const string Witness = "witness";
+    private const string WitnessHostName = "witness";
     private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private const string WebServerScript = """
@@ -24,7 +24,7 @@ internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Link
 
         """;
 
-    private const string WebUnit = """
+    private const string WebSystemdUnit = """
         [Service]
         ExecStart=/usr/sbin/web
         Restart=always
@@ -50,7 +50,7 @@ internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Link
 
     /// <summary>Two nodes and a witness on a third host.</summary>
     public static ClusterTopology PairWithWitness { get; } = new(
-        ["n1", "n2", Witness], 1, "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
+        ["n1", "n2", WitnessHostName], 1, "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
 
     /// <summary>Two nodes without a witness. During a partition, the web service runs on both nodes and the exclusive database on at most one.</summary>
     public static ClusterTopology PairWithoutWitness { get; } = new(
@@ -59,53 +59,53 @@ internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Link
     /// <summary>Returns additional YAML keys for a host's entry in <c>nodes</c>.</summary>
     public Func<string, string> ExtraNodeKeys { get; init; } = static _ => "";
 
-    private IEnumerable<string> Nodes => HostNames.Where(static name => name != Witness);
+    private IEnumerable<string> Nodes => HostNames.Where(static name => name != WitnessHostName);
 
     /// <summary>Writes the configuration, keys and service files to the hosts' disks. Call this before they boot.</summary>
-    public void Prepare(SystemdHosts hosts)
+    public void WriteHostFiles(SystemdHosts hosts)
     {
         var key = $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n";
         foreach (var name in Nodes)
         {
-            hosts.Write(name, "/etc/membership/membership.yaml", Configuration);
-            hosts.Write(name, "/etc/membership/cluster.key", key, SecretFileMode);
-            hosts.Write(name, "/usr/sbin/web", WebServerScript);
-            hosts.Write(name, "/etc/systemd/user/web.service", WebUnit);
-            hosts.Write(name, "/var/lib/web", "data");
-            hosts.Write(name, "/usr/sbin/db", DbInitScript);
-            hosts.Enable(name, "membershipd");
+            hosts.WriteFile(name, "/etc/membership/membership.yaml", ConfigurationYaml);
+            hosts.WriteFile(name, "/etc/membership/cluster.key", key, SecretFileMode);
+            hosts.WriteFile(name, "/usr/sbin/web", WebServerScript);
+            hosts.WriteFile(name, "/etc/systemd/user/web.service", WebSystemdUnit);
+            hosts.WriteFile(name, "/var/lib/web", "data");
+            hosts.WriteFile(name, "/usr/sbin/db", DbInitScript);
+            hosts.EnableUnit(name, "membershipd");
         }
 
-        if (HostNames.Contains(Witness)) PrepareWitness(hosts);
+        if (HostNames.Contains(WitnessHostName)) PrepareWitness(hosts);
     }
 
     private void PrepareWitness(SystemdHosts hosts)
     {
         var folder = Directory.CreateTempSubdirectory("membership-ca.").FullName;
-        Command.Run(DaemonProgram.Cli, "ca", "init", "--dir", folder);
-        Command.Run(DaemonProgram.Cli, "ca", "issue", Witness, "--node", "--san", "10.98.0.3", "--dir", folder);
-        foreach (var name in Nodes) Command.Run(DaemonProgram.Cli, "ca", "issue", name, "--san", $"membership://web/node/{name}", "--dir", folder);
-        Command.Run(DaemonProgram.Cli, "ca", "issue", "ending", "--san", "membership://web/node/n2", "--days", "1", "--dir", folder);
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "init", "--dir", folder);
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", WitnessHostName, "--node", "--san", "10.98.0.3", "--dir", folder);
+        foreach (var name in Nodes) ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", name, "--san", $"membership://web/node/{name}", "--dir", folder);
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", "ending", "--san", "membership://web/node/n2", "--days", "1", "--dir", folder);
         foreach (var name in HostNames)
         {
-            var own = name == Witness ? name : "node";
+            var own = name == WitnessHostName ? name : "node";
             foreach (var (file, place) in new[] { ("ca.pem", "ca.pem"), ($"{name}.pem", $"{own}.pem"), ($"{name}.key", $"{own}.key") })
-                hosts.Write(name, $"/etc/membership/{place}", File.ReadAllText(Path.Combine(folder, file)), SecretFileMode);
+                hosts.WriteFile(name, $"/etc/membership/{place}", File.ReadAllText(Path.Combine(folder, file)), SecretFileMode);
         }
 
-        foreach (var end in (string[])["pem", "key"]) hosts.Write("n2", $"/var/lib/ending.{end}", File.ReadAllText(Path.Combine(folder, $"ending.{end}")), SecretFileMode);
-        hosts.Write(Witness, "/etc/membership/witness.yaml", "listen: \"10.98.0.3:5403\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
-        hosts.Enable(Witness, "membership-witness");
+        foreach (var end in (string[])["pem", "key"]) hosts.WriteFile("n2", $"/var/lib/ending.{end}", File.ReadAllText(Path.Combine(folder, $"ending.{end}")), SecretFileMode);
+        hosts.WriteFile(WitnessHostName, "/etc/membership/witness.yaml", "listen: \"10.98.0.3:5403\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
+        hosts.EnableUnit(WitnessHostName, "membership-witness");
         Directory.Delete(folder, recursive: true);
     }
 
-    private string Configuration => $$"""
+    private string ConfigurationYaml => $$"""
         cluster: web
         key_file: cluster.key
         timing: lan
         quorum: {{Quorum}}
         nodes:
-        {{string.Join('\n', Nodes.Select((name, index) => $"  - {{ name: {name}, id: {index + 1}, links: [{string.Join(", ", Enumerable.Range(0, Links).Select(link => $"\"{VirtualNetwork.Address(index + 1, link)}:5405\""))}]{ExtraNodeKeys(name)} }}"))}}
+        {{string.Join('\n', Nodes.Select((name, index) => $"  - {{ name: {name}, id: {index + 1}, links: [{string.Join(", ", Enumerable.Range(0, LinkCount).Select(link => $"\"{VirtualNetwork.Address(index + 1, link)}:5405\""))}]{ExtraNodeKeys(name)} }}"))}}
         resources:
           - { name: web-ip, type: ip, address: 10.98.0.100/24, prefer: n1, failback: always{{ExtraServiceKeys}} }
           - { name: web, type: systemd, unit: web, with: web-ip, check: 1s{{ExtraServiceKeys}} }

@@ -20,10 +20,10 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("membership-power.").FullName;
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
-    private readonly ConcurrentBag<Task> _boots = [];
+    private readonly ConcurrentBag<Task> _bootTasks = [];
     private readonly Dictionary<string, HashSet<Outlet>> _poweredOutlets = [];   // The powered outlets of each host. Only the serving loop accesses this.
     private readonly SystemdHosts _hosts;
-    private readonly Task _serving;
+    private readonly Task _serverTask;
 
     /// <param name="hosts">The hosts, which must not have booted yet.</param>
     /// <param name="outlets">The outlets of each host.</param>
@@ -42,13 +42,13 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
 
         foreach (var hostName in hosts.Names)
         {
-            hosts.Write(hostName, $"/usr/sbin/{agent}", AgentScript);
-            hosts.Write(hostName, $"/etc/membership/{secretFile}", $"{Password}\n", SecretFileMode);
+            hosts.WriteFile(hostName, $"/usr/sbin/{agent}", AgentScript);
+            hosts.WriteFile(hostName, $"/etc/membership/{secretFile}", $"{Password}\n", SecretFileMode);
             _poweredOutlets[hostName] = [.. outlets[hostName]];
             foreach (var outlet in outlets[hostName]) PlugIn(hostName, outlet);
         }
 
-        _serving = Task.Run(ServeAsync);   // Avoids the test's synchronization context, whose threads block while commands run.
+        _serverTask = Task.Run(ServeAsync);   // Avoids the test's synchronization context, whose threads block while commands run.
     }
 
     private string HookSocketPath => Path.Combine(_folder, "test");
@@ -56,7 +56,7 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     /// <summary>A wrapper that makes the fake agent look like a real one. It derives the state directory from the address, and adds a default plug for a BMC.</summary>
     private string AgentScript => $$"""
         #!/bin/bash
-        agent={{Path.Combine(DaemonProgram.RepositoryRoot, "tests/support/StandIns/fence_standin")}}
+        agent={{Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/support/StandIns/fence_standin")}}
         if [ $# -gt 0 ]; then
             "$agent" "$@" | sed '/name="state_dir"/,/<\/parameter>/d; /name="plug"/s/required="1"/required="0"/; s/name="verbose"/name="lanplus"/'
         else
@@ -79,8 +79,8 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _serving;
-        await Task.WhenAll(_boots);   // Fails the test if a host failed to boot.
+        await _serverTask;
+        await Task.WhenAll(_bootTasks);   // Fails the test if a host failed to boot.
         _socket.Dispose();
         _stop.Dispose();
         Directory.Delete(_folder, recursive: true);
@@ -114,7 +114,7 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
                 using var reader = new StreamReader(hook, Encoding.ASCII, leaveOpen: true);
                 if (await reader.ReadLineAsync(_stop.Token) is not { } request) continue;   // The hook was killed before it sent its request.
                 var words = request.Split(' ');
-                await SwitchAsync(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
+                await SwitchOutletAsync(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
                 await RespondAsync(hook);
             }
         }
@@ -124,14 +124,14 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
         }
     }
 
-    private async Task SwitchAsync(string hostName, Outlet outlet, bool isOn)
+    private async Task SwitchOutletAsync(string hostName, Outlet outlet, bool isOn)
     {
         var powered = _poweredOutlets[hostName];
         var hadPower = powered.Count > 0;
         if (isOn) powered.Add(outlet);
         else powered.Remove(outlet);
         if (hadPower && powered.Count == 0) await _hosts.PowerOffAsync(hostName);
-        if (!hadPower && powered.Count > 0) _boots.Add(_hosts.BootAsync(hostName));
+        if (!hadPower && powered.Count > 0) _bootTasks.Add(_hosts.BootAsync(hostName));
     }
 
     private static async Task RespondAsync(NetworkStream hook)

@@ -6,26 +6,26 @@ namespace Membership.EndToEnd.Diagnosis;
 /// <summary>Tests that <c>mbr status</c> diagnoses each injected fault, and that its advice repairs the fault.</summary>
 public sealed class FaultDiagnosisTests(ITestOutputHelper output)
 {
-    private const string Tools = "perl nsenter unshare systemctl";
-    private const int Minute = 60_000;
+    private const string RequiredTools = "perl nsenter unshare systemctl";
+    private const int MillisecondsPerMinute = 60_000;
 
-    [RootFact(Tools, Timeout = 4 * Minute)]
+    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
     public Task Status_reports_common_faults_and_its_advice_repairs_them() => FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ThreeNodeFaultScenarios.All, output.WriteLine);
 
     [Trait("Depth", "system")]
-    [RootFact($"{Tools} gcc", Timeout = 30 * Minute)]
+    [RootFact($"{RequiredTools} gcc", Timeout = 30 * MillisecondsPerMinute)]
     public Task Status_reports_host_and_network_faults_and_its_advice_repairs_them() => FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ExtendedThreeNodeFaultScenarios.HostFaults, output.WriteLine);
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 30 * Minute)]
+    [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]
     public Task Status_reports_service_faults_and_its_advice_repairs_them() => FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ExtendedThreeNodeFaultScenarios.ServiceFaults, output.WriteLine);
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 30 * Minute)]
+    [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]
     public Task Status_reports_configuration_and_key_faults_and_its_advice_repairs_them() => FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ExtendedThreeNodeFaultScenarios.FileFaults, output.WriteLine);
 
     [Trait("Depth", "system")]
-    [RootFact(Tools, Timeout = 30 * Minute)]
+    [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]
     public Task Status_reports_faults_in_two_node_clusters_and_its_advice_repairs_them() => Task.WhenAll(
         FaultScenarioRunner.RunAllAsync(ClusterTopology.PairWithWitness, [.. TwoNodeFaultScenarios.All, .. ExtendedTwoNodeFaultScenarios.WithWitness], output.WriteLine),
         FaultScenarioRunner.RunAllAsync(ClusterTopology.PairWithoutWitness, ExtendedTwoNodeFaultScenarios.WithoutWitness, output.WriteLine));

@@ -7,13 +7,13 @@ namespace Membership.EndToEnd.Diagnosis;
 internal sealed record FaultScenario(string Name, Func<SystemdHosts, Task> Inject, params string[] ExpectedKeywords)
 {
     /// <summary>The node on which <c>mbr status</c> must show the problem. It stands for a node that the operator can still reach.</summary>
-    public string ObservedOn { get; init; } = "n2";
+    public string ObserverNodeName { get; init; } = "n2";
 
     /// <summary>A repair that the suggested command cannot do, such as reconnecting a cable or freeing disk space. It runs first. Null if the command is enough.</summary>
     public Func<SystemdHosts, Task>? ManualRepair { get; init; }
 
     /// <summary>True if the suggested command must also run after the manual repair.</summary>
-    public bool IsCommandNeeded { get; init; }
+    public bool NeedsSuggestedCommand { get; init; }
 
     /// <summary>A final step after the problem has disappeared, such as booting a host that stayed off while its services moved.</summary>
     public Func<SystemdHosts, Task>? FinalRepair { get; init; }
@@ -22,10 +22,10 @@ internal sealed record FaultScenario(string Name, Func<SystemdHosts, Task> Injec
     public bool RecoversAutomatically { get; init; }
 
     /// <summary>True if the service is expected to be down while the fault lasts.</summary>
-    public bool IsOutage { get; init; }
+    public bool ExpectsOutage { get; init; }
 
     /// <summary>Returns a step that runs a shell command on a host.</summary>
-    public static Func<SystemdHosts, Task> RunOn(string hostName, string line) => hosts => Task.Run(() => hosts.Run(hostName, line));
+    public static Func<SystemdHosts, Task> RunOn(string hostName, string line) => hosts => Task.Run(() => hosts.RunOrFail(hostName, line));
 
     /// <summary>Returns a step that cuts a host's power.</summary>
     public static Func<SystemdHosts, Task> PowerOff(string hostName) => hosts => hosts.PowerOffAsync(hostName);

@@ -8,22 +8,22 @@ namespace Membership.EndToEnd.Diagnosis;
 /// <summary>Runs fault scenarios one after another on a cluster with a service. For each, checks that <c>mbr status</c> names the cause and the node, that the suggested command repairs the fault, and that the service is available.</summary>
 internal sealed class FaultScenarioRunner : IAsyncDisposable
 {
-    private const string Service = "10.98.0.100";
+    private const string ServiceAddress = "10.98.0.100";
 
     /// <summary>The status reports a failed write for a minute after the disk is repaired; the rest is for the repair itself.</summary>
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60 + 40);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);   // Each poll starts two processes.
 
     private readonly SystemdHosts _hosts;
-    private readonly ServiceClient _client;
+    private readonly ServiceDowntimeMonitor _client;
     private readonly Action<string> _output;
 
     private FaultScenarioRunner(ClusterTopology topology, Action<string> output)
     {
         _output = output;
-        _hosts = new SystemdHosts(topology.HostNames, topology.Links, output);
-        topology.Prepare(_hosts);
-        _client = new ServiceClient(_hosts.Network, new IPEndPoint(IPAddress.Parse(Service), 80));
+        _hosts = new SystemdHosts(topology.HostNames, topology.LinkCount, output);
+        topology.WriteHostFiles(_hosts);
+        _client = new ServiceDowntimeMonitor(_hosts.Network, new IPEndPoint(IPAddress.Parse(ServiceAddress), 80));
     }
 
     /// <summary>Runs all scenarios in order, and fails the test at the end if any of them failed.</summary>
@@ -89,31 +89,31 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         if (scenario.RecoversAutomatically)
         {
             await Eventually.HoldsAsync("a service outage", WaitTimeout, () => _client.RespondingHost is null);
-            await WaitUntilHealthyAsync(scenario.ObservedOn);
+            await WaitUntilHealthyAsync(scenario.ObserverNodeName);
             return $"recovered automatically after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s";
         }
 
         var (problem, screen) = await WaitForProblemAsync(scenario);
         var timeToReport = Stopwatch.GetElapsedTime(started);
-        _output($"{scenario.ObservedOn}# mbr status\n{screen.Text}");
-        await Eventually.HoldsAsync(scenario.IsOutage ? "a service outage" : "a response from the service", WaitTimeout, () => _client.RespondingHost is null == scenario.IsOutage);
+        _output($"{scenario.ObserverNodeName}# mbr status\n{screen.Text}");
+        await Eventually.HoldsAsync(scenario.ExpectsOutage ? "a service outage" : "a response from the service", WaitTimeout, () => _client.RespondingHost is null == scenario.ExpectsOutage);
 
         if (scenario.ManualRepair is { } manualRepair) await manualRepair(_hosts);
-        if (scenario.ManualRepair is null || scenario.IsCommandNeeded) _hosts.Run(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObservedOn, problem.Command);
+        if (scenario.ManualRepair is null || scenario.NeedsSuggestedCommand) _hosts.RunOrFail(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObserverNodeName, problem.Command);
         if (scenario.FinalRepair is { } finalRepair)
         {
-            await PollAsync($"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}", () => !StatusScreen.Capture(_hosts, scenario.ObservedOn).HasProblem(scenario.ExpectedKeywords), static () => "the problem is still reported");
+            await PollAsync($"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}", () => !StatusScreen.Capture(_hosts, scenario.ObserverNodeName).HasProblem(scenario.ExpectedKeywords), static () => "the problem is still reported");
             await finalRepair(_hosts);
         }
 
-        await WaitUntilHealthyAsync(scenario.ObservedOn, scenario.ExpectedKeywords);
-        return $"reported after {timeToReport.TotalSeconds:0.0} s: \"{problem.Text}\", repaired by {(scenario.ManualRepair is null || scenario.IsCommandNeeded ? $"`{problem.Command}`" : "hand")} after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; longest downtime {_client.TakeLongestDowntime().TotalSeconds:0.0} s";
+        await WaitUntilHealthyAsync(scenario.ObserverNodeName, scenario.ExpectedKeywords);
+        return $"reported after {timeToReport.TotalSeconds:0.0} s: \"{problem.Text}\", repaired by {(scenario.ManualRepair is null || scenario.NeedsSuggestedCommand ? $"`{problem.Command}`" : "hand")} after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; longest downtime {_client.TakeLongestDowntime().TotalSeconds:0.0} s";
     }
 
-    private async Task<(Problem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)
+    private async Task<(ReportedProblem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)
     {
         StatusScreen? screen = null;
-        await PollAsync($"a status on {scenario.ObservedOn} that reports {string.Join(", ", scenario.ExpectedKeywords)}", () => (screen = StatusScreen.Capture(_hosts, scenario.ObservedOn)).FindDisplayedProblem(scenario.ExpectedKeywords) is not null, () => $"\n{screen}");
+        await PollAsync($"a status on {scenario.ObserverNodeName} that reports {string.Join(", ", scenario.ExpectedKeywords)}", () => (screen = StatusScreen.Capture(_hosts, scenario.ObserverNodeName)).FindDisplayedProblem(scenario.ExpectedKeywords) is not null, () => $"\n{screen}");
         return (screen!.FindDisplayedProblem(scenario.ExpectedKeywords)!, screen);
     }
 

@@ -19,39 +19,39 @@ internal sealed class FencedCluster : IAsyncDisposable
     private FencedCluster(ClusterTopology topology, Action<string> output)
     {
         _output = output;
-        Directory.CreateDirectory(Locks);
-        Hosts = new SystemdHosts(topology.HostNames, topology.Links, output);
+        Directory.CreateDirectory(LockFileDirectory);
+        Hosts = new SystemdHosts(topology.HostNames, topology.LinkCount, output);
         FenceDevices = new FakeFenceDevices(Hosts, topology.HostNames.ToDictionary(static machine => machine, OutletsOf), "fence_apc", "apc.secret");
-        topology.Prepare(Hosts);
+        topology.WriteHostFiles(Hosts);
         foreach (var machine in topology.HostNames)
         {
-            Hosts.Write(machine, "/usr/sbin/run-once", RunOnceScript);
-            Hosts.Write(machine, "/usr/sbin/disk", DiskInitScript);
+            Hosts.WriteFile(machine, "/usr/sbin/run-once", RunOnceScript);
+            Hosts.WriteFile(machine, "/usr/sbin/disk", DiskInitScript);
         }
     }
 
     /// <summary>The address of the PDU that powers all hosts. Plug 1 powers n1, and so on.</summary>
-    public const string Pdu = "10.98.9.1";
+    public const string PduAddress = "10.98.9.1";
 
     /// <summary>The address of the PDU for the second power supply of n3.</summary>
-    public const string SecondPdu = "10.98.9.2";
+    public const string SecondPduAddress = "10.98.9.2";
 
     /// <summary>Three nodes, of which n3 has two power supplies.</summary>
-    public static ClusterTopology ThreeNodes { get; } = new(["n1", "n2", "n3"], 1, "{ mode: majority }", Services) { ExtraNodeKeys = static name => FormatFenceSetting(name) };
+    public static ClusterTopology ThreeNodes { get; } = new(["n1", "n2", "n3"], 1, "{ mode: majority }", ResourcesYaml) { ExtraNodeKeys = static name => FormatFenceSetting(name) };
 
     /// <summary>Two nodes without a witness.</summary>
-    public static ClusterTopology TwoNodes { get; } = new(["n1", "n2"], 1, "{ mode: two-node }", $"{Services}fencing: {{ delay: {FencingDelay.TotalSeconds}s }}\n", ", split: serve-both") { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 3s") };
+    public static ClusterTopology TwoNodes { get; } = new(["n1", "n2"], 1, "{ mode: two-node }", $"{ResourcesYaml}fencing: {{ delay: {FencingDelay.TotalSeconds}s }}\n", ", split: serve-both") { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 3s") };
 
     /// <summary>The fencing delay of the two-node cluster: how long one node waits so that the other can fence first.</summary>
     public static TimeSpan FencingDelay => TimeSpan.FromSeconds(5);
 
-    private static string Services => """
+    private static string ResourcesYaml => """
           - { name: db, type: process, command: [/usr/sbin/run-once, db], prefer: n1, exclusive: true }
           - { name: disk, type: script, script: /usr/sbin/disk, prefer: n2, exclusive: true, check: 1s, stop_timeout: 2s }
 
         """;
 
-    private string Locks => Path.Combine(_startLogDirectory, "locks");
+    private string LockFileDirectory => Path.Combine(_startLogDirectory, "locks");
 
     private string RunOnceScript => $$"""
         #!/usr/bin/perl
@@ -59,7 +59,7 @@ internal sealed class FencedCluster : IAsyncDisposable
         use Sys::Hostname;
         use Time::HiRes 'time';
         open my $runs, '>>', "{{_startLogDirectory}}/$ARGV[0]" or die "$!\n";
-        open my $lock, '>', "{{Locks}}/$ARGV[0]" or die "$!\n";
+        open my $lock, '>', "{{LockFileDirectory}}/$ARGV[0]" or die "$!\n";
         sub note { syswrite $runs, sprintf("%s %.3f %s\n", hostname(), time, shift) }
         note(flock($lock, LOCK_EX | LOCK_NB) ? 'begins' : 'is the second one');
         $SIG{TERM} = sub { note('ends'); exit };
@@ -125,7 +125,7 @@ internal sealed class FencedCluster : IAsyncDisposable
     public void AssertNoSecondOwner() => Assert.DoesNotContain(AllLogLines, static line => line.EndsWith("is the second one", StringComparison.Ordinal));
 
     /// <summary>Waits until <c>mbr status</c> on a running host shows a problem whose text contains all the given keywords.</summary>
-    public async Task<Problem> WaitForProblemAsync(string machine, params string[] keywords)
+    public async Task<ReportedProblem> WaitForProblemAsync(string machine, params string[] keywords)
     {
         StatusScreen? screen = null;
         await Eventually.HoldsAsync($"a status on {machine} that reports {string.Join(", ", keywords)}", WaitTimeout, async () =>
@@ -163,13 +163,13 @@ internal sealed class FencedCluster : IAsyncDisposable
 
     private string[] AllLogLines => [.. Directory.GetFiles(_startLogDirectory).SelectMany(static file => File.ReadLines(file).Select(line => $"{Path.GetFileName(file)} {line}"))];
 
-    private static Outlet[] OutletsOf(string machine) => machine == "n3" ? [new Outlet(Pdu, 3), new Outlet(SecondPdu, 3)] : [new Outlet(Pdu, int.Parse(machine[1..], null))];
+    private static Outlet[] OutletsOf(string machine) => machine == "n3" ? [new Outlet(PduAddress, 3), new Outlet(SecondPduAddress, 3)] : [new Outlet(PduAddress, int.Parse(machine[1..], null))];
 
     /// <summary>Returns a node's <c>fence</c> setting, in the form that the manual uses.</summary>
     private static string FormatFenceSetting(string machine, string more = "") =>
         $", fence: [[{string.Join(", ", OutletsOf(machine).Select(outlet => $"{{ agent: fence_apc, ip: {outlet.Device}, plug: {outlet.Plug}, username: ha, secret_file: apc.secret{more} }}"))}]]";
 
-    private string DescribeAllHosts() => string.Join('\n', Hosts.Names.Where(Hosts.IsOn).Select(name => $"{name}# mbr status\n{Hosts.Execute(name, "mbr status; mbr why db; mbr why disk").Output}"));
+    private string DescribeAllHosts() => string.Join('\n', Hosts.Names.Where(Hosts.IsPoweredOn).Select(name => $"{name}# mbr status\n{Hosts.Execute(name, "mbr status; mbr why db; mbr why disk").Output}"));
 
     private List<(string Machine, DateTime At)> ReadStarts(string service) =>
     [

@@ -6,14 +6,14 @@ using Xunit;
 namespace Membership.EndToEnd.Diagnosis;
 
 /// <summary>Simulated hosts that behave like production ones. Each boots its own systemd with the packaged units, has its own <c>/etc</c>, <c>/var</c> and <c>/run</c>, and is operated through shell commands.</summary>
-/// <remarks>The hosts are named n1, n2 and so on. Commands can also run on <see cref="Client"/>, a host outside the cluster, and on <see cref="Switch"/>.</remarks>
+/// <remarks>The hosts are named n1, n2 and so on. Commands can also run on <see cref="ClientHostName"/>, a host outside the cluster, and on <see cref="SwitchHostName"/>.</remarks>
 internal sealed class SystemdHosts : IAsyncDisposable
 {
     /// <summary>The name of the external host from which the service is used.</summary>
-    public const string Client = "client";
+    public const string ClientHostName = "client";
 
     /// <summary>The name of the network switch. Its port for the first link of n3, for example, is <c>v3l0</c>.</summary>
-    public const string Switch = "switch";
+    public const string SwitchHostName = "switch";
 
     private const string DiskSize = "64m";
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
@@ -21,7 +21,7 @@ internal sealed class SystemdHosts : IAsyncDisposable
     private static readonly string[] Units = ["membershipd", "membership-keeper", "membership-witness"];
 
     private readonly string _rootDirectory = Directory.CreateTempSubdirectory("membership-ways.").FullName;
-    private readonly ConcurrentDictionary<string, Process> _running = [];   // A fence device may power hosts on or off while the test runs commands.
+    private readonly ConcurrentDictionary<string, Process> _runningHosts = [];   // A fence device may power hosts on or off while the test runs commands.
     private readonly Action<string> _output;
 
     /// <param name="names">The host names.</param>
@@ -33,9 +33,9 @@ internal sealed class SystemdHosts : IAsyncDisposable
         Network = new VirtualNetwork(names.Count, links, externalHosts: 1);
         foreach (var name in names)
         {
-            Directory.CreateDirectory(Disk(name));
-            Command.Run("mount", "-t", "tmpfs", "-o", $"size={DiskSize}", "tmpfs", Disk(name));
-            foreach (var unit in Units) Write(name, $"/etc/systemd/user/{unit}.service", ReadUnitFile(unit));
+            Directory.CreateDirectory(GetDiskDirectory(name));
+            ExternalCommand.Run("mount", "-t", "tmpfs", "-o", $"size={DiskSize}", "tmpfs", GetDiskDirectory(name));
+            foreach (var unit in Units) WriteFile(name, $"/etc/systemd/user/{unit}.service", ReadUnitFile(unit));
         }
     }
 
@@ -46,21 +46,21 @@ internal sealed class SystemdHosts : IAsyncDisposable
     public VirtualNetwork Network { get; }
 
     /// <summary>Returns true if the host is powered on.</summary>
-    public bool IsOn(string hostName) => _running.ContainsKey(hostName);
+    public bool IsPoweredOn(string hostName) => _runningHosts.ContainsKey(hostName);
 
     /// <summary>Powers a host on and waits until its systemd is ready.</summary>
     public async Task BootAsync(string hostName)
     {
-        var host = NumberOf(hostName);
-        Network.SetCables(host, plugged: true);
-        var keeper = Path.Combine(Path.GetDirectoryName(Path.GetDirectoryName(DaemonProgram.Daemon))!, "membership-keeper/membership-keeper");
-        var start = new ProcessStartInfo(Path.Combine(DaemonProgram.RepositoryRoot, "tests/system/EndToEnd/Diagnosis/boot.sh"), [hostName, Network.Namespace(host), Disk(hostName), DaemonProgram.Cli, DaemonProgram.Daemon, keeper]);
-        start.Environment["DOTNET_ROOT"] = DaemonProgram.DotnetRoot;
+        var host = GetHostNumber(hostName);
+        Network.SetAllLinksPlugged(host, plugged: true);
+        var keeper = Path.Combine(Path.GetDirectoryName(Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath))!, "membership-keeper/membership-keeper");
+        var start = new ProcessStartInfo(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/system/EndToEnd/Diagnosis/boot.sh"), [hostName, Network.GetNamespaceName(host), GetDiskDirectory(hostName), ExecutablesUnderTest.CliPath, ExecutablesUnderTest.DaemonPath, keeper]);
+        start.Environment["DOTNET_ROOT"] = ExecutablesUnderTest.DotnetRoot;
         var boot = Process.Start(start)!;
-        _running[hostName] = boot;
+        _runningHosts[hostName] = boot;
         await Eventually.HoldsAsync($"systemd on {hostName}", BootTimeout, () =>
         {
-            if (!_running.TryGetValue(hostName, out var now) || now != boot) return true;   // The host was powered off again during the boot.
+            if (!_runningHosts.TryGetValue(hostName, out var now) || now != boot) return true;   // The host was powered off again during the boot.
             return boot.HasExited ? throw new CommandFailedException($"{hostName} failed to boot: {ReadConsole(hostName)}") : File.Exists($"/proc/{boot.Id}/root/run/systemd/private");
         });
     }
@@ -68,19 +68,19 @@ internal sealed class SystemdHosts : IAsyncDisposable
     /// <summary>Simulates a power loss. The content of the host's disk is preserved.</summary>
     public async Task PowerOffAsync(string hostName)
     {
-        if (!_running.TryRemove(hostName, out var boot)) return;
-        var host = NumberOf(hostName);
+        if (!_runningHosts.TryRemove(hostName, out var boot)) return;
+        var host = GetHostNumber(hostName);
         await Eventually.HoldsAsync($"no process left on {hostName}", BootTimeout, () =>
         {
             Network.PowerOff(host);   // Repeated on each poll, in case a process has started meanwhile.
-            return boot.HasExited && RemoveCgroups(Network.Namespace(host));
+            return boot.HasExited && RemoveCgroups(Network.GetNamespaceName(host));
         });
         RemoveVirtualIps(host);
         boot.Dispose();
     }
 
     /// <summary>Runs a shell command on a host and returns its output. The test fails if the command fails.</summary>
-    public string Run(string hostName, string line)
+    public string RunOrFail(string hostName, string line)
     {
         var (code, stdout, error) = Execute(hostName, line);
         _output($"{hostName}# {line}\n{stdout}{error}");
@@ -91,32 +91,32 @@ internal sealed class SystemdHosts : IAsyncDisposable
     /// <summary>Runs a shell command on a host and returns its exit code and output, even if it fails.</summary>
     public (int Code, string Output, string Error) Execute(string hostName, string line) => hostName switch
     {
-        Switch => Command.Execute("ip", CommandTimeout, "netns", "exec", Network.BridgeNamespace, "bash", "-c", line),
-        Client => Command.Execute("ip", CommandTimeout, "netns", "exec", Network.Namespace(VirtualNetwork.FirstExternalHost), "bash", "-c", line),
-        _ => Command.Execute("nsenter", CommandTimeout, "--target", $"{_running[hostName].Id}", "--mount", "--uts", "--net", "--wd=/root",
-            "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", "bash", "-c", line),
+        SwitchHostName => ExternalCommand.Execute("ip", CommandTimeout, "netns", "exec", Network.BridgeNamespace, "bash", "-c", line),
+        ClientHostName => ExternalCommand.Execute("ip", CommandTimeout, "netns", "exec", Network.GetNamespaceName(VirtualNetwork.FirstExternalHost), "bash", "-c", line),
+        _ => ExternalCommand.Execute("nsenter", CommandTimeout, "--target", $"{_runningHosts[hostName].Id}", "--mount", "--uts", "--net", "--wd=/root",
+            "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", "bash", "-c", line),
     };
 
     /// <summary>Writes a file to the disk of a host that has not booted yet.</summary>
-    public void Write(string hostName, string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.OtherRead)
+    public void WriteFile(string hostName, string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.OtherRead)
     {
-        var file = PathOf(hostName, path);
+        var file = GetPathOnDisk(hostName, path);
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         File.WriteAllText(file, text);
         File.SetUnixFileMode(file, mode);
     }
 
     /// <summary>Enables a systemd unit, so that it starts when the host boots.</summary>
-    public void Enable(string hostName, string unit)
+    public void EnableUnit(string hostName, string unit)
     {
-        Directory.CreateDirectory(PathOf(hostName, "/etc/systemd/user/default.target.wants"));
-        File.CreateSymbolicLink(PathOf(hostName, $"/etc/systemd/user/default.target.wants/{unit}.service"), $"../{unit}.service");
+        Directory.CreateDirectory(GetPathOnDisk(hostName, "/etc/systemd/user/default.target.wants"));
+        File.CreateSymbolicLink(GetPathOnDisk(hostName, $"/etc/systemd/user/default.target.wants/{unit}.service"), $"../{unit}.service");
     }
 
     /// <summary>Returns the name of the host that has the given name or IP address.</summary>
-    public string ResolveHost(string nameOrAddress) => Names.First(name => nameOrAddress == name || nameOrAddress == $"{VirtualNetwork.Address(NumberOf(name))}");
+    public string ResolveHost(string nameOrAddress) => Names.First(name => nameOrAddress == name || nameOrAddress == $"{VirtualNetwork.Address(GetHostNumber(name))}");
 
-    private int NumberOf(string hostName) => Names.ToList().IndexOf(hostName) + 1;
+    private int GetHostNumber(string hostName) => Names.ToList().IndexOf(hostName) + 1;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -127,39 +127,39 @@ internal sealed class SystemdHosts : IAsyncDisposable
             await PowerOffAsync(name);
             log.AddRange(ReadConsole(name).Split('\n'));
             _output($"---- {name} ----\n{ReadConsole(name)}");
-            Command.Run("umount", Disk(name));
+            ExternalCommand.Run("umount", GetDiskDirectory(name));
         }
 
         Network.Dispose();
         Directory.Delete(_rootDirectory, recursive: true);
-        UnexpectedErrors.ThrowIfAnyIn(log);
+        UnexpectedErrorCollector.ThrowIfAnyIn(log);
     }
 
     /// <summary>Removes a host's virtual IPs, as a real reboot would. They stay in the namespace unless the keeper noticed the lost carrier before it was killed.</summary>
     private void RemoveVirtualIps(int host)
     {
-        for (var link = 0; link < Network.Links; link++)
+        for (var link = 0; link < Network.LinkCount; link++)
         {
             var interfaceName = $"l{link}";
-            var added = Command.Run("ip", "-n", Network.Namespace(host), "-o", "-4", "address", "show", "dev", interfaceName).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            var added = ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(host), "-o", "-4", "address", "show", "dev", interfaceName).Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3]).Where(address => !address.StartsWith($"{VirtualNetwork.Address(host, link)}/", StringComparison.Ordinal));
-            foreach (var address in added) Command.Run("ip", "-n", Network.Namespace(host), "address", "delete", address, "dev", interfaceName);
+            foreach (var address in added) ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(host), "address", "delete", address, "dev", interfaceName);
         }
     }
 
     /// <summary>Removes a host's cgroups, which the kernel allows only after their last process has exited. A host that lost power right after power-on has none yet.</summary>
     private static bool RemoveCgroups(string hostName) =>
-        Command.Execute("unshare", "--mount", "sh", "-ec", $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{hostName} ] || find /sys/fs/cgroup/{hostName} -depth -type d -exec rmdir {{}} +").Code == 0;
+        ExternalCommand.Execute("unshare", "--mount", "sh", "-ec", $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{hostName} ] || find /sys/fs/cgroup/{hostName} -depth -type d -exec rmdir {{}} +").Code == 0;
 
-    private string Disk(string hostName) => Path.Combine(_rootDirectory, hostName);
+    private string GetDiskDirectory(string hostName) => Path.Combine(_rootDirectory, hostName);
 
-    private string PathOf(string hostName, string path) => Path.Combine(Disk(hostName), "changes", path.TrimStart('/'));
+    private string GetPathOnDisk(string hostName, string path) => Path.Combine(GetDiskDirectory(hostName), "changes", path.TrimStart('/'));
 
     /// <summary>Returns the console output of a host's units.</summary>
-    private string ReadConsole(string hostName) => File.Exists(PathOf(hostName, "/var/console")) ? File.ReadAllText(PathOf(hostName, "/var/console")) : "";
+    private string ReadConsole(string hostName) => File.Exists(GetPathOnDisk(hostName, "/var/console")) ? File.ReadAllText(GetPathOnDisk(hostName, "/var/console")) : "";
 
     /// <summary>Returns a packaged unit file, adapted to a systemd user instance, which has a different boot target and no journal.</summary>
-    private static string ReadUnitFile(string name) => File.ReadAllText(Path.Combine(DaemonProgram.RepositoryRoot, $"packaging/systemd/{name}.service"))
+    private static string ReadUnitFile(string name) => File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, $"packaging/systemd/{name}.service"))
         .Replace("multi-user.target", "default.target", StringComparison.Ordinal)
         .Replace("[Service]\n", "[Service]\nStandardOutput=append:/var/console\nStandardError=append:/var/console\n", StringComparison.Ordinal);
 }

@@ -1,12 +1,12 @@
 namespace Membership.Fuzz.Engine;
 
 /// <summary>Runs single inputs against a fuzz target, and detects exceptions and allocations above the target's memory bound.</summary>
-internal sealed class InputRunner(Target target)
+internal sealed class InputRunner(FuzzTarget target)
 {
-    private const int ShrinkTriesMax = 4000;
+    private const int MaxShrinkAttempts = 4000;
 
     /// <summary>The largest allocation by a single execution, in bytes.</summary>
-    public long AllocatedMax { get; private set; }
+    public long PeakAllocatedBytes { get; private set; }
 
     /// <summary>Runs an input to trigger one-time initialization. Failures are ignored here, because they recur when the input is run again.</summary>
     public void WarmUp(byte[] input)
@@ -14,7 +14,7 @@ internal sealed class InputRunner(Target target)
         target.Reset();
         _ = Run(input, out _);
         _ = Run(input, out _);
-        AllocatedMax = 0;
+        PeakAllocatedBytes = 0;
         target.Reset();
     }
 
@@ -24,9 +24,9 @@ internal sealed class InputRunner(Target target)
         outcome = 0;
         try
         {
-            target.Prepare();
+            target.PrepareExecution();
             var allocated = MeasureAllocation(input, out outcome);
-            if (allocated <= target.AllocationMax(input.Length) || target.IsStateful) return CheckAllocation(allocated, input);
+            if (allocated <= target.GetAllocationLimit(input.Length) || target.IsStateful) return CheckAllocation(allocated, input);
 
             // The first run of a code path loads types and strings. Only memory that is allocated again on a rerun is attributed to the parser.
             allocated = Math.Min(MeasureAllocation(input, out outcome), MeasureAllocation(input, out outcome));
@@ -44,9 +44,9 @@ internal sealed class InputRunner(Target target)
         var best = input.ToArray();
         if (Run(best, out _) is not { } originalFailure) return best;
         var tries = 0;
-        for (var size = best.Length / 2; size > 0 && tries < ShrinkTriesMax; size /= 2)
+        for (var size = best.Length / 2; size > 0 && tries < MaxShrinkAttempts; size /= 2)
         {
-            for (var at = 0; at + size <= best.Length && tries < ShrinkTriesMax;)
+            for (var at = 0; at + size <= best.Length && tries < MaxShrinkAttempts;)
             {
                 tries++;
                 byte[] shorter = [.. best.AsSpan(0, at), .. best.AsSpan(at + size)];
@@ -67,8 +67,8 @@ internal sealed class InputRunner(Target target)
 
     private (string, string)? CheckAllocation(long allocated, ReadOnlySpan<byte> input)
     {
-        AllocatedMax = Math.Max(AllocatedMax, allocated);
-        var limit = target.AllocationMax(input.Length);
+        PeakAllocatedBytes = Math.Max(PeakAllocatedBytes, allocated);
+        var limit = target.GetAllocationLimit(input.Length);
         return allocated <= limit ? null : ("allocation", "the parser exceeded its memory bound");
     }
 

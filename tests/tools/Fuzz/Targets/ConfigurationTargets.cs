@@ -8,7 +8,7 @@ using Membership.Fuzz.Engine;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Helpers shared by the fuzz targets for YAML files.</summary>
-internal static class Yaml
+internal static class YamlFuzzing
 {
     public static IReadOnlyList<string> Outcomes { get; } =
     [
@@ -48,33 +48,33 @@ internal static class Yaml
         }
     }
 
-    public static Seed TextSeed(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
+    public static SeedInput TextSeed(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
 }
 
 /// <summary>Base class for fuzzing a YAML configuration file. The parser must return either a configuration or a list of errors.</summary>
-internal abstract class YamlTarget : Target
+internal abstract class YamlTarget : FuzzTarget
 {
-    public override IReadOnlyList<string> Outcomes => Yaml.Outcomes;
+    public override IReadOnlyList<string> ExpectedOutcomes => YamlFuzzing.Outcomes;
 
     public override bool IsText => true;
 
     // YamlDotNet allocates an object per token, the tree has an object per node, and each error (at most 100) has a message.
-    public override long AllocationMax(int length) => (700L * length) + (400 * 1024);
+    public override long GetAllocationLimit(int length) => (700L * length) + (400 * 1024);
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override IReadOnlyList<byte[]> DictionaryTokens => Yaml.DictionaryTokens;
+    public override IReadOnlyList<byte[]> DictionaryTokens => YamlFuzzing.DictionaryTokens;
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        var isRead = Read(input, out var errors);
-        Yaml.CheckErrorsArePrintable(errors);
+        var isRead = TryParseConfiguration(input, out var errors);
+        YamlFuzzing.CheckErrorsArePrintable(errors);
         if (isRead != (errors.Count == 0)) throw new PropertyViolationException(isRead ? "the parser returned both a configuration and errors" : "the parser returned neither a configuration nor an error");
-        return Yaml.ClassifyErrors(errors);
+        return YamlFuzzing.ClassifyErrors(errors);
     }
 
     /// <summary>Parses the input. Returns true if it yields a configuration.</summary>
-    protected abstract bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors);
+    protected abstract bool TryParseConfiguration(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors);
 }
 
 /// <summary>Fuzzes the cluster configuration file.</summary>
@@ -82,9 +82,9 @@ internal sealed class ConfigurationTarget : YamlTarget
 {
     public override string Name => "configuration/membership";
 
-    public override int Weight => 4;
+    public override int CampaignWeight => 4;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         const string Example = """
             cluster: web
@@ -97,32 +97,32 @@ internal sealed class ConfigurationTarget : YamlTarget
             api: { socket: /run/membership/api.sock, page: "127.0.0.1:7800" }
 
             """;
-        yield return Yaml.TextSeed("example", Example);
-        yield return Yaml.TextSeed("timing", Example.Replace("timing: lan", "timing: { token: 1s, consensus: 1200ms, link_down: 600ms }", StringComparison.Ordinal));
-        yield return Yaml.TextSeed("ring", Example + "ring: { post_token: 64KiB, window: 1MiB }\nlink_priorities: [2, 1]\nlink_policy: active\n");
-        yield return Yaml.TextSeed("roles", Example.Replace("page:", "roles: { read: [others], app: [\"user:1000\", \"group:ops\"] }, page:", StringComparison.Ordinal));
-        yield return Yaml.TextSeed("resources", Example + """
+        yield return YamlFuzzing.TextSeed("example", Example);
+        yield return YamlFuzzing.TextSeed("timing", Example.Replace("timing: lan", "timing: { token: 1s, consensus: 1200ms, link_down: 600ms }", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed("ring", Example + "ring: { post_token: 64KiB, window: 1MiB }\nlink_priorities: [2, 1]\nlink_policy: active\n");
+        yield return YamlFuzzing.TextSeed("roles", Example.Replace("page:", "roles: { read: [others], app: [\"user:1000\", \"group:ops\"] }, page:", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed("resources", Example + """
             resources:
               - { name: web-ip, type: ip, address: 10.0.0.100/24, interface: eth0, prefer: [n1, 2], failback: after 10m }
               - { name: web, type: process, command: [/bin/web, -v], environment: { A: 1 }, check: 10s, check_command: [/bin/true], with: web-ip, only: n1 }
               - { name: db, type: process, command: [/bin/db], after: [web, web-ip], apart_from: web, restarts: 5, stop_timeout: 10s, exclusive: true }
 
             """);
-        yield return Yaml.TextSeed("power", Example.Replace("votes: 1", "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]", StringComparison.Ordinal) + "fencing: { delay: 1m, for_locks: true }\n");
-        yield return Yaml.TextSeed("json", "{\"cluster\":\"web\",\"key_file\":\"k\",\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
-        yield return Yaml.TextSeed("anchor", "cluster: &a web\nkey_file: *a\n");
-        yield return Yaml.TextSeed("tag", "cluster: !!str web\n");
-        yield return Yaml.TextSeed("two-documents", Example + "---\ncluster: other\n");
-        yield return Yaml.TextSeed("unclosed", "cluster: [web\n");
-        yield return Yaml.TextSeed("list", "- a\n- b\n");
-        yield return Yaml.TextSeed("deep", string.Concat(Enumerable.Repeat("[", 40)));
-        yield return Yaml.TextSeed("tab", "cluster: web\n\tkey_file: k\n");
-        yield return new Seed("not-utf8", [.. "cluster: "u8, 0xff, 0xfe]);
-        yield return new Seed("control", [.. "cluster: "u8, 7, (byte)'\n']);
-        yield return Yaml.TextSeed("nothing", "# nothing\n");
+        yield return YamlFuzzing.TextSeed("power", Example.Replace("votes: 1", "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]", StringComparison.Ordinal) + "fencing: { delay: 1m, for_locks: true }\n");
+        yield return YamlFuzzing.TextSeed("json", "{\"cluster\":\"web\",\"key_file\":\"k\",\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
+        yield return YamlFuzzing.TextSeed("anchor", "cluster: &a web\nkey_file: *a\n");
+        yield return YamlFuzzing.TextSeed("tag", "cluster: !!str web\n");
+        yield return YamlFuzzing.TextSeed("two-documents", Example + "---\ncluster: other\n");
+        yield return YamlFuzzing.TextSeed("unclosed", "cluster: [web\n");
+        yield return YamlFuzzing.TextSeed("list", "- a\n- b\n");
+        yield return YamlFuzzing.TextSeed("deep", string.Concat(Enumerable.Repeat("[", 40)));
+        yield return YamlFuzzing.TextSeed("tab", "cluster: web\n\tkey_file: k\n");
+        yield return new SeedInput("not-utf8", [.. "cluster: "u8, 0xff, 0xfe]);
+        yield return new SeedInput("control", [.. "cluster: "u8, 7, (byte)'\n']);
+        yield return YamlFuzzing.TextSeed("nothing", "# nothing\n");
     }
 
-    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors)
+    protected override bool TryParseConfiguration(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors)
     {
         var result = ConfigurationReader.Read("membership.yaml", input, null);
         errors = result.Errors;
@@ -135,25 +135,25 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
 {
     public override string Name => "configuration/witness";
 
-    public override int LengthMax => 512;
+    public override int MaxInputBytes => 512;
 
-    public override int Weight => 2;
+    public override int CampaignWeight => 2;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return Yaml.TextSeed("any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
-        yield return Yaml.TextSeed("list", "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
-        yield return Yaml.TextSeed("anchor", "listen: &a \"0.0.0.0:7802\"\n");
-        yield return Yaml.TextSeed("two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
-        yield return Yaml.TextSeed("unclosed", "tls: { ca: a\n");
-        yield return Yaml.TextSeed("scalar", "listen\n");
-        yield return Yaml.TextSeed("tab", "listen: x\n\ttls: y\n");
-        yield return new Seed("not-utf8", [.. "listen: "u8, 0xff]);
-        yield return new Seed("control", [.. "listen: "u8, 7]);
-        yield return Yaml.TextSeed("nothing", "#\n");
+        yield return YamlFuzzing.TextSeed("any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
+        yield return YamlFuzzing.TextSeed("list", "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
+        yield return YamlFuzzing.TextSeed("anchor", "listen: &a \"0.0.0.0:7802\"\n");
+        yield return YamlFuzzing.TextSeed("two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
+        yield return YamlFuzzing.TextSeed("unclosed", "tls: { ca: a\n");
+        yield return YamlFuzzing.TextSeed("scalar", "listen\n");
+        yield return YamlFuzzing.TextSeed("tab", "listen: x\n\ttls: y\n");
+        yield return new SeedInput("not-utf8", [.. "listen: "u8, 0xff]);
+        yield return new SeedInput("control", [.. "listen: "u8, 7]);
+        yield return YamlFuzzing.TextSeed("nothing", "#\n");
     }
 
-    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors)
+    protected override bool TryParseConfiguration(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors)
     {
         var list = new ConfigurationErrorList("witness.yaml");
         var configuration = WitnessServerConfiguration.Read("witness.yaml", input, list);
@@ -163,22 +163,22 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
 }
 
 /// <summary>Fuzzes the import of corosync.conf. A successful import must produce a valid configuration.</summary>
-internal sealed class CorosyncTarget : Target
+internal sealed class CorosyncImportTarget : FuzzTarget
 {
     private static readonly ImportOptions DefaultOptions = new(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override string Name => "import/corosync";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["imported", "no corosync.conf", "a corosync.conf that makes no configuration"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["imported", "no corosync.conf", "a corosync.conf that makes no configuration"];
 
     public override bool IsText => true;
 
     // Lines, words and notes are strings. At most 20 errors are reported, but every line without an equivalent gets a note.
-    public override long AllocationMax(int length) => (400L * length) + (1024 * 1024);
+    public override long GetAllocationLimit(int length) => (400L * length) + (1024 * 1024);
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override int Weight => 3;
+    public override int CampaignWeight => 3;
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
@@ -187,7 +187,7 @@ internal sealed class CorosyncTarget : Target
         "auto_tie_breaker_node: ", "allow_downscale: 1\n", "model: net\n", "host: ", "algorithm: ffsplit\n", "knet_link_priority: ", "linknumber: ", "bindnetaddr: ", "mcastport: ", "10.0.0.1", "fd00::1", "0", "1", "4294967296", "-1", "#",
     }.Select(Encoding.ASCII.GetBytes)];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         const string Example = """
             totem {
@@ -213,14 +213,14 @@ internal sealed class CorosyncTarget : Target
             }
 
             """;
-        yield return Yaml.TextSeed("example", Example);
-        yield return Yaml.TextSeed("two-node", Example.Replace("corosync_votequorum", "corosync_votequorum\n    two_node: 1", StringComparison.Ordinal));
-        yield return Yaml.TextSeed("device", Example.Replace("corosync_votequorum\n", "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n", StringComparison.Ordinal));
-        yield return Yaml.TextSeed("interfaces", Example.Replace("    token: 3000\n", "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n", StringComparison.Ordinal));
-        yield return Yaml.TextSeed("unclosed", "totem {\n  version: 2\n");
-        yield return Yaml.TextSeed("text", "this is no configuration\n");
-        yield return Yaml.TextSeed("no-nodes", "totem {\n  version: 2\n}\n");
-        yield return Yaml.TextSeed("twice", Example.Replace("nodeid: 2", "nodeid: 1", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed("example", Example);
+        yield return YamlFuzzing.TextSeed("two-node", Example.Replace("corosync_votequorum", "corosync_votequorum\n    two_node: 1", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed("device", Example.Replace("corosync_votequorum\n", "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed("interfaces", Example.Replace("    token: 3000\n", "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed("unclosed", "totem {\n  version: 2\n");
+        yield return YamlFuzzing.TextSeed("text", "this is no configuration\n");
+        yield return YamlFuzzing.TextSeed("no-nodes", "totem {\n  version: 2\n}\n");
+        yield return YamlFuzzing.TextSeed("twice", Example.Replace("nodeid: 2", "nodeid: 1", StringComparison.Ordinal));
     }
 
     public override int Run(ReadOnlySpan<byte> input)

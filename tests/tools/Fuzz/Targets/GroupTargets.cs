@@ -28,7 +28,7 @@ internal sealed class NullCpgEffects : ICpgEffects
 }
 
 /// <summary>Fuzzes process group messages as the ring delivers them. The first byte selects the sender: node 1, node 2, or (3) a new member whose join list has not arrived.</summary>
-internal sealed class GroupMessageTarget : Target
+internal sealed class GroupMessageTarget : FuzzTarget
 {
     private static readonly GroupError[] Errors = [.. Enum.GetValues<GroupError>().Where(error => error != GroupError.TooMany)];
 
@@ -44,18 +44,18 @@ internal sealed class GroupMessageTarget : Target
     public override string Name => "cpg/message";
 
     /// <summary>The expected outcomes. TooMany is omitted because it needs 262,144 group memberships on one node; Cpg.Tests covers it.</summary>
-    public override IReadOnlyList<string> Outcomes { get; } = ["taken", .. Errors.Select(error => error.ToString())];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", .. Errors.Select(error => error.ToString())];
 
-    public override int LengthMax => 512;
+    public override int MaxInputBytes => 512;
 
     public override bool IsStateful => true;
 
     // Each message that changes a group allocates a notification with the full member list. This bound covers 200 members and the group name.
-    public override long AllocationMax(int length) => (4L * length) + (256 * 1024);
+    public override long GetAllocationLimit(int length) => (4L * length) + (256 * 1024);
 
-    public override int RateMin => 10_000;
+    public override int MinExecutionsPerSecond => 10_000;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         yield return CreateSeed("join", 1, [2, 9, 40, 100, .. "alpha"u8]);
         yield return CreateSeed("join-again", 1, [2, 10, 40, 100, .. "alpha"u8]);
@@ -78,7 +78,7 @@ internal sealed class GroupMessageTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return 1;
-        for (var i = 0; i < Errors.Length; i++) _droppedBefore[i] = _node.Counters.Dropped(Errors[i]);
+        for (var i = 0; i < Errors.Length; i++) _droppedBefore[i] = _node.Counters.GetDroppedCount(Errors[i]);
         var sender = input[0] == 3 ? Three : input[0] % 2 == 0 ? Two : One;
         if (input[0] == 3) AddThirdNode();
         var ring = new RingId(new NodeId(1), _ringSequence, 11);
@@ -86,7 +86,7 @@ internal sealed class GroupMessageTarget : Target
         if (input[0] == 3) RemoveThirdNode();
         for (var i = 0; i < Errors.Length; i++)
         {
-            if (_node.Counters.Dropped(Errors[i]) != _droppedBefore[i]) return 1 + i;
+            if (_node.Counters.GetDroppedCount(Errors[i]) != _droppedBefore[i]) return 1 + i;
         }
 
         return 0;
@@ -128,15 +128,15 @@ internal sealed class GroupMessageTarget : Target
     {
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, 0, new RingId(new NodeId(1), 4, 11));
-        message[1] = GroupWire.LastPart;
+        message[1] = GroupWire.LastPartFlag;
         return message[..length];
     }
 
-    private static Seed CreateSeed(string name, byte sender, byte[] message) => new(name, [sender, .. message]);
+    private static SeedInput CreateSeed(string name, byte sender, byte[] message) => new(name, [sender, .. message]);
 }
 
 /// <summary>Fuzzes one part of a join list, with fresh state for each execution.</summary>
-internal sealed class JoinListTarget : Target
+internal sealed class JoinListTarget : FuzzTarget
 {
     private static readonly ViewMember Member = new(new NodeId(1), 1);
     private static readonly RingId Ring = new(Member.Node, 1, 1);
@@ -144,23 +144,23 @@ internal sealed class JoinListTarget : Target
 
     public override string Name => "cpg/join-list";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["taken", "Malformed", "StaleJoinList"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", "Malformed", "StaleJoinList"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("empty", EncodeJoinList(0, GroupWire.LastPart, []));
-        yield return new Seed("one", EncodeJoinList(0, GroupWire.LastPart, [5, .. "alpha"u8, 1, 1, 7, 100]));
-        yield return new Seed("two-groups", EncodeJoinList(0, 0, [1, .. "a"u8, 2, 1, 7, 100, 2, 8, 100, 1, .. "b"u8, 1, 3, 7, 100]));
-        yield return new Seed("long-numbers", EncodeJoinList(0, GroupWire.LastPart, [1, .. "a"u8, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 7, 100]));
-        yield return new Seed("other-ring", WithByte(EncodeJoinList(0, GroupWire.LastPart, []), 3, 9));
-        yield return new Seed("second-part-first", EncodeJoinList(1, 0, [1, .. "a"u8, 1, 1, 7, 100]));
-        yield return new Seed("name-not-utf8", EncodeJoinList(0, GroupWire.LastPart, [2, 0xc3, 0x28, 1, 1, 7, 100]));
+        yield return new SeedInput("empty", EncodeJoinList(0, GroupWire.LastPartFlag, []));
+        yield return new SeedInput("one", EncodeJoinList(0, GroupWire.LastPartFlag, [5, .. "alpha"u8, 1, 1, 7, 100]));
+        yield return new SeedInput("two-groups", EncodeJoinList(0, 0, [1, .. "a"u8, 2, 1, 7, 100, 2, 8, 100, 1, .. "b"u8, 1, 3, 7, 100]));
+        yield return new SeedInput("long-numbers", EncodeJoinList(0, GroupWire.LastPartFlag, [1, .. "a"u8, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 7, 100]));
+        yield return new SeedInput("other-ring", WithByte(EncodeJoinList(0, GroupWire.LastPartFlag, []), 3, 9));
+        yield return new SeedInput("second-part-first", EncodeJoinList(1, 0, [1, .. "a"u8, 1, 1, 7, 100]));
+        yield return new SeedInput("name-not-utf8", EncodeJoinList(0, GroupWire.LastPartFlag, [2, 0xc3, 0x28, 1, 1, 7, 100]));
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return 1;
-        var lists = new JoinLists();
+        var lists = new JoinListExchange();
         lists.Begin(View);
         return lists.AddPart(new Delivery(Ring, new Seq(1), 0, Member.Node, Member.Incarnation, 1, DeliveryLevel.Agreed, 2), input) switch
         {

@@ -9,7 +9,7 @@ using Membership.V1;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Parses protobuf messages in the same way as the product.</summary>
-internal static class Protobuf
+internal static class ProtobufParsing
 {
     /// <summary>Parses a message and discards unknown fields. Returns null if the bytes are not a valid message.</summary>
     public static T? Read<T>(MessageParser<T> parser, byte[] bytes) where T : class, IMessage<T>, new() => (T?)Read((MessageParser)parser.WithDiscardUnknownFields(true), bytes);
@@ -29,7 +29,7 @@ internal static class Protobuf
 }
 
 /// <summary>Fuzzes every API message, as any client that can connect could send it. The first byte selects the message type.</summary>
-internal sealed class RequestTarget : Target
+internal sealed class ApiMessageTarget : FuzzTarget
 {
     private static readonly MessageDescriptor[] Messages =
         [.. new[] { MembershipReflection.Descriptor, AdminReflection.Descriptor, GroupReflection.Descriptor, QuorumReflection.Descriptor, WitnessReflection.Descriptor }.SelectMany(file => file.MessageTypes)];
@@ -38,24 +38,24 @@ internal sealed class RequestTarget : Target
 
     public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
 
     // Google.Protobuf's generated readers allocate an object per nested message, and a list that doubles in size per repeated field.
-    public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
+    public override long GetAllocationLimit(int length) => (200L * length) + (16 * 1024);
 
-    public override int RateMin => 10_000;
+    public override int MinExecutionsPerSecond => 10_000;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        for (var i = 0; i < Messages.Length; i++) yield return new Seed(Messages[i].Name, [(byte)i, .. CreateExample(Messages[i], 0).ToByteArray()]);
-        yield return new Seed("text-of-2-gib", [(byte)Array.IndexOf(Messages, SessionOpened.Descriptor), 0x0a, 0x18, 8, 7, 0x1a, 0xff, 0xff, 0xff, 0xff, 7]);
+        for (var i = 0; i < Messages.Length; i++) yield return new SeedInput(Messages[i].Name, [(byte)i, .. CreateExample(Messages[i], 0).ToByteArray()]);
+        yield return new SeedInput("text-of-2-gib", [(byte)Array.IndexOf(Messages, SessionOpened.Descriptor), 0x0a, 0x18, 8, 7, 0x1a, 0xff, 0xff, 0xff, 0xff, 7]);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return 1;
         var descriptor = Messages[input[0] % Messages.Length];
-        if (Protobuf.Read(KnownFields.ParserOf(descriptor.Parser.ParseFrom([])), input[1..].ToArray()) is not { } message) return 1;
+        if (ProtobufParsing.Read(KnownFields.ParserOf(descriptor.Parser.ParseFrom([])), input[1..].ToArray()) is not { } message) return 1;
         var size = message.CalculateSize();
         return message.ToByteArray().Length == size ? 0 : throw new PropertyViolationException("a message's serialized length differs from its calculated size");
     }
@@ -93,30 +93,30 @@ internal sealed class RequestTarget : Target
 }
 
 /// <summary>Fuzzes the benchmark's hand-written protobuf reader, starting from the format that the daemon's hand-written encoder sends.</summary>
-internal sealed class WireReaderTarget : Target
+internal sealed class WireReaderTarget : FuzzTarget
 {
     public override string Name => "cli/wire-reader";
 
     public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         var response = new GroupResponse();
         response.Events.Add(new GroupEvent { Position = 9, Message = new GroupMessage { Handle = 1, Counter = 3, Payload = ByteString.CopyFrom(new byte[24]), Following = { ByteString.Empty, ByteString.CopyFrom(1, 2) }, Sender = new GroupMember { Node = 1, Pid = 2, Session = 3 } } });
-        yield return new Seed("message", response.ToByteArray());
-        response.Events.Add((GroupEvent)RequestTarget.CreateExample(GroupEvent.Descriptor, 0));
-        yield return new Seed("two", response.ToByteArray());
+        yield return new SeedInput("message", response.ToByteArray());
+        response.Events.Add((GroupEvent)ApiMessageTarget.CreateExample(GroupEvent.Descriptor, 0));
+        yield return new SeedInput("two", response.ToByteArray());
 
         // Uses four-byte lengths, because the daemon's ResponseEncoder reserves that much space for a length.
-        yield return new Seed("long-lengths", [0x0a, 0x86, 0x80, 0x80, 0x00, 0x08, 0x01, 0x32, 0x02, 0x0a, 0x00]);
-        yield return new Seed("fixed", [0x0a, 0x0e, 0x09, 1, 2, 3, 4, 5, 6, 7, 8, 0x15, 1, 2, 3, 4]);
-        yield return new Seed("group", [0x0b, 0x0c]);
+        yield return new SeedInput("long-lengths", [0x0a, 0x86, 0x80, 0x80, 0x00, 0x08, 0x01, 0x32, 0x02, 0x0a, 0x00]);
+        yield return new SeedInput("fixed", [0x0a, 0x0e, 0x09, 1, 2, 3, 4, 5, 6, 7, 8, 0x15, 1, 2, 3, 4]);
+        yield return new SeedInput("group", [0x0b, 0x0c]);
     }
 
     // Allows for the exception that reports an invalid message.
-    public override long AllocationMax(int length) => (4L * length) + 4096;
+    public override long GetAllocationLimit(int length) => (4L * length) + 4096;
 
     public override int Run(ReadOnlySpan<byte> input)
     {
@@ -143,26 +143,26 @@ internal sealed class WireReaderTarget : Target
 }
 
 /// <summary>Fuzzes the group session responses that a client reads. The generated and the hand-written reader must agree on the events, and the hand-written reader must handle any event.</summary>
-internal sealed class GroupResponseTarget : Target
+internal sealed class GroupResponseTarget : FuzzTarget
 {
     public override string Name => "client/group-response";
 
     public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused by both", "refused by one"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused by both", "refused by one"];
 
-    public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
+    public override long GetAllocationLimit(int length) => (200L * length) + (16 * 1024);
 
-    public override int RateMin => 10_000;
+    public override int MinExecutionsPerSecond => 10_000;
 
-    public override int Weight => 5;
+    public override int CampaignWeight => 5;
 
-    public override IEnumerable<Seed> Seeds() => [.. new WireReaderTarget().Seeds(), new Seed("wrong-inside", [0x0a, 0x02, 0x08, 0x80]), new Seed("bad-text", [0x0a, 0x04, 0x3a, 0x02, 0xff, 0xfe])];
+    public override IEnumerable<SeedInput> CreateSeedInputs() => [.. new WireReaderTarget().CreateSeedInputs(), new SeedInput("wrong-inside", [0x0a, 0x02, 0x08, 0x80]), new SeedInput("bad-text", [0x0a, 0x04, 0x3a, 0x02, 0xff, 0xfe])];
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         var bytes = input.ToArray();
-        var response = Protobuf.Read(GroupResponse.Parser, bytes);
+        var response = ProtobufParsing.Read(GroupResponse.Parser, bytes);
         var events = 0;
         try
         {
@@ -191,7 +191,7 @@ internal sealed class GroupResponseTarget : Target
         _ = decoder.DecodeMessages(sessionEvent).CopyRemaining(out var following);
         try
         {
-            while (following.Count > 0) _ = following.Next();
+            while (following.UnreadCount > 0) _ = following.ReadNext();
         }
         catch (InvalidDataException error)
         {
@@ -201,41 +201,41 @@ internal sealed class GroupResponseTarget : Target
 }
 
 /// <summary>Fuzzes the responses that a ring subscriber reads. The result must be a sequence of events without gaps, or an exception that locates the gap.</summary>
-internal sealed class RingEventsTarget : Target
+internal sealed class RingEventsTarget : FuzzTarget
 {
     public override string Name => "client/ring-events";
 
     public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["events", "a gap or a cut, told", "no message"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["events", "a gap or a cut, told", "no message"];
 
     // These bytes come from the client's own authenticated daemon, so fields added by later versions are kept. With 100 levels of nested protobuf groups, that costs about 600 bytes per input byte.
-    public override long AllocationMax(int length) => (800L * length) + (16 * 1024);
+    public override long GetAllocationLimit(int length) => (800L * length) + (16 * 1024);
 
-    public override int RateMin => 5_000;
+    public override int MinExecutionsPerSecond => 5_000;
 
-    public override int Weight => 4;
+    public override int CampaignWeight => 4;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         var response = new SubscribeResponse { Boot = "0011223344556677" };
         response.Events.Add(new RingEvent { Position = 1, Message = new RingMessage { RingId = "1.4.9f3c51d0", Seq = 1, Sender = 2, Boot = "00aa", Counter = 1, Payload = ByteString.CopyFromUtf8("a") } });
         response.Events.Add(new RingEvent { Position = 2, Message = new RingMessage { Seq = 2, Sender = 2, Counter = 2 } });
-        yield return new Seed("two-messages", response.ToByteArray());
+        yield return new SeedInput("two-messages", response.ToByteArray());
         response.Events.Add(new RingEvent { Position = 9, Message = new RingMessage { Seq = 3 } });
-        yield return new Seed("gap", response.ToByteArray());
-        yield return new Seed("cut", new SubscribeResponse { Events = { new RingEvent { Position = 1, Cut = new Cut { Reason = "slow" } } } }.ToByteArray());
-        yield return new Seed("everything", RequestTarget.CreateExample(SubscribeResponse.Descriptor, 0).ToByteArray());
+        yield return new SeedInput("gap", response.ToByteArray());
+        yield return new SeedInput("cut", new SubscribeResponse { Events = { new RingEvent { Position = 1, Cut = new Cut { Reason = "slow" } } } }.ToByteArray());
+        yield return new SeedInput("everything", ApiMessageTarget.CreateExample(SubscribeResponse.Descriptor, 0).ToByteArray());
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         var bytes = input.ToArray();
-        if (Protobuf.Read((MessageParser)SubscribeResponse.Parser, bytes) is not SubscribeResponse response) return 2;
+        if (ProtobufParsing.Read((MessageParser)SubscribeResponse.Parser, bytes) is not SubscribeResponse response) return 2;
         try
         {
             var cursor = new RingCursor(new SubscribeOptions());
-            var events = cursor.Accept(response);
+            var events = cursor.ExtractNewEvents(response);
             cursor.ThrowIfDisconnected();
             for (var i = 1; i < events.Count; i++)
             {

@@ -11,7 +11,7 @@ using Membership.Quorum;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Base class for fuzzing a parser that reads a file. Each instance has a temporary directory, which is removed when the process exits.</summary>
-internal abstract class DiskTarget : Target
+internal abstract class FileParserTarget : FuzzTarget
 {
     private readonly Lazy<string> _folder = new(() =>
     {
@@ -20,7 +20,7 @@ internal abstract class DiskTarget : Target
         return folder.FullName;
     });
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
 
     public override bool IsText => true;
 
@@ -29,16 +29,16 @@ internal abstract class DiskTarget : Target
     public override IReadOnlyList<byte[]> DictionaryTokens => JsonTokens.All;
 
     // A rejected line allocates an exception and its message.
-    public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
+    public override long GetAllocationLimit(int length) => (10_000L * length) + (1024 * 1024);
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override int Weight => 1;
+    public override int CampaignWeight => 1;
 
     protected string Folder => _folder.Value;
 
     /// <summary>Writes a file into the temporary directory and returns its path.</summary>
-    protected string Write(string name, ReadOnlySpan<byte> content)
+    protected string WriteTemporaryFile(string name, ReadOnlySpan<byte> content)
     {
         var path = Path.Combine(Folder, name);
         File.Delete(path);   // some file systems flush a file that is truncated and rewritten
@@ -48,26 +48,26 @@ internal abstract class DiskTarget : Target
 }
 
 /// <summary>Fuzzes the event history and fencing history files. Every line that is accepted must be serializable for a client.</summary>
-internal sealed class HistoryFileTarget : DiskTarget
+internal sealed class HistoryFileTarget : FileParserTarget
 {
     public override string Name => "history/events";
 
-    public override IEnumerable<Seed> Seeds() => new[]
+    public override IEnumerable<SeedInput> CreateSeedInputs() => new[]
     {
         """{"at":"2026-12-21T03:12:00+00:00","kind":"view","text":"t","about":["n1"],"reason":"r","id":"i","members":["n1","n2"]}""",
         """{"at":"2026-12-21T03:12:00+00:00","kind":"resource","text":"t","about":["db","n1"],"silent_ms":5,"owner":"n1"}""",
         """{"at":"2026-12-21T03:12:00+00:00","machine":"n2","by":"n1","why":"w","outcome":"o","era":1,"place":2}""",
-    }.Select((line, index) => new Seed($"line-{index}", Encoding.UTF8.GetBytes($"{line}\n")));
+    }.Select((line, index) => new SeedInput($"line-{index}", Encoding.UTF8.GetBytes($"{line}\n")));
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        Write(HistoryFile.Name, input);
-        Write(FencingHistory.Name, input);
+        WriteTemporaryFile(HistoryFile.FileName, input);
+        WriteTemporaryFile(FencingHistory.FileName, input);
         var fencing = new FencingHistory(Folder, node => $"{node}", text => text, FailOnDiskError, TimeProvider.System);
         fencing.Load();
 
         var bytes = new HistoryFile(Folder, FailOnDiskError).Read().Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1)
-            + fencing.Events.Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1);
+            + fencing.Records.Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1);
         return bytes > 0 ? 0 : 1;
     }
 
@@ -75,22 +75,22 @@ internal sealed class HistoryFileTarget : DiskTarget
 }
 
 /// <summary>Fuzzes the file that <c>mbr record</c> writes. Replaying it must produce a result or an error with an exit code, and never a crash.</summary>
-internal class ReplayFileTarget : DiskTarget
+internal class ReplayFileTarget : FileParserTarget
 {
     public override string Name => "history/replay";
 
-    public override int LengthMax => 8192;
+    public override int MaxInputBytes => 8192;
 
-    public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) => new Seed($"recording-{index}", EncodeReplayFile(steps)));
+    public override IEnumerable<SeedInput> CreateSeedInputs() => Recordings.Select((steps, index) => new SeedInput($"recording-{index}", EncodeReplayFile(steps)));
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         try
         {
-            ReplayProgram.Run(Write("decisions", input), TextWriter.Null);
+            DecisionReplayProgram.Run(WriteTemporaryFile("decisions", input), TextWriter.Null);
             return 0;
         }
-        catch (StartException)
+        catch (DaemonStartException)
         {
             return 1;
         }
@@ -100,7 +100,7 @@ internal class ReplayFileTarget : DiskTarget
         [ResourceTableHarness.CreateAfter(0, 1).Log.Steps, ResourceTableHarness.CreateAfter(ProtocolVersions.V3, 4).Log.Steps];
 
     protected static byte[] EncodeReplayFile(IReadOnlyList<DecisionStep> steps) =>
-        DecisionFile.Create(new NodeId(1), steps, isTruncated: false, default, DateTimeOffset.UnixEpoch).ToBytes();
+        DecisionLogFile.Create(new NodeId(1), steps, isTruncated: false, default, DateTimeOffset.UnixEpoch).ToBytes();
 }
 
 /// <summary>
@@ -114,16 +114,16 @@ internal sealed class ReplayStepTarget : ReplayFileTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens => [];
 
-    public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) =>
+    public override IEnumerable<SeedInput> CreateSeedInputs() => Recordings.Select((steps, index) =>
     {
         var writer = new StateWriter();
         foreach (var step in steps.OrderBy(step => step.Input == DecisionInput.Settled))   // these steps go last, because a mismatch in one ends the replay
         {
-            writer.Byte((byte)step.Input);
-            writer.Blob(step.Bytes.Span);
+            writer.WriteByte((byte)step.Input);
+            writer.WriteBlob(step.Bytes.Span);
         }
 
-        return new Seed($"recording-{index}", writer.ToArray());
+        return new SeedInput($"recording-{index}", writer.ToArray());
     });
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -131,7 +131,7 @@ internal sealed class ReplayStepTarget : ReplayFileTarget
         var reader = new StateReader(input);
         List<DecisionStep> steps = [];
         while (!reader.IsComplete && !reader.HasFailed)
-            steps.Add(new DecisionStep(default, (DecisionInput)reader.Byte(), reader.Blob().ToArray(), []));
+            steps.Add(new DecisionStep(default, (DecisionInput)reader.ReadByte(), reader.ReadBlob().ToArray(), []));
         return base.Run(EncodeReplayFile(steps));
     }
 }

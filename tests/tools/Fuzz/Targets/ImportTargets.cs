@@ -11,23 +11,23 @@ using Membership.Fuzz.Engine;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Base class for fuzzing the import of another product's files. A successful import must produce a configuration that the daemon accepts.</summary>
-internal abstract class ImportTarget : Target
+internal abstract class ImportTarget : FuzzTarget
 {
     /// <summary>The import options, including the nodes, that all import targets use.</summary>
     protected static readonly ImportOptions DefaultOptions = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["imported", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["imported", "refused"];
 
     public override bool IsText => true;
 
     public override bool StoresSeedsInCorpus => false;
 
     // A one-letter word becomes a resource of eight lines, which are then parsed as a configuration. Two input characters can therefore cost 20 KB.
-    public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
+    public override long GetAllocationLimit(int length) => (10_000L * length) + (1024 * 1024);
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override int Weight => 2;
+    public override int CampaignWeight => 2;
 
     public override int Run(ReadOnlySpan<byte> input)
     {
@@ -41,7 +41,7 @@ internal abstract class ImportTarget : Target
 }
 
 /// <summary>Fuzzes the heartbeat import. The input is ha.cf, a separator line, and haresources.</summary>
-internal sealed class HeartbeatTarget : ImportTarget
+internal sealed class HeartbeatImportTarget : ImportTarget
 {
     private const string FileSeparator = "%%\n";
 
@@ -53,18 +53,18 @@ internal sealed class HeartbeatTarget : ImportTarget
         "n1 ", "n2 ", "10.0.0.100", "/24", "/eth0", "/10.0.0.255", "IPaddr::", "IPaddr2::", "IPv6addr::", "fd00::1/64", "::", "Filesystem", "drbddisk::r0", "httpd", "\\\n", "500ms", "\"", "#",
     }.Select(Encoding.ASCII.GetBytes)];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return Yaml.TextSeed("pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{FileSeparator}n1 10.0.0.100 httpd\n");
-        yield return Yaml.TextSeed("forms", $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
-        yield return Yaml.TextSeed("nobody", $"bcast eth0\n{FileSeparator}n1 x\n");
+        yield return YamlFuzzing.TextSeed("pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{FileSeparator}n1 10.0.0.100 httpd\n");
+        yield return YamlFuzzing.TextSeed("forms", $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
+        yield return YamlFuzzing.TextSeed("nobody", $"bcast eth0\n{FileSeparator}n1 x\n");
     }
 
     protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes)
     {
         var separatorIndex = input.AsSpan().IndexOf(Encoding.ASCII.GetBytes(FileSeparator));
         var (main, groups) = separatorIndex < 0 ? (input, []) : (input[..separatorIndex], input[(separatorIndex + FileSeparator.Length)..]);
-        var host = new HeartbeatHost("ha.d", HeartbeatFile.ReadDirectives("ha.cf", main), HeartbeatFile.ReadGroups("haresources", groups), HeartbeatFile.ReadKeys("authkeys", "auth 1\n1 crc\n"u8.ToArray()), UnixFileMode.UserRead);
+        var host = new HeartbeatNodeFiles("ha.d", HeartbeatFile.ReadDirectives("ha.cf", main), HeartbeatFile.ReadHaresources("haresources", groups), HeartbeatFile.ReadAuthkeys("authkeys", "auth 1\n1 crc\n"u8.ToArray()), UnixFileMode.UserRead);
         return HeartbeatImport.Run([host], DefaultOptions, notes);
     }
 }
@@ -81,21 +81,21 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
         "ucarp-vip ", "ucarp-vid 1\n", "VIP_ADDRESS=", "OPTIONS=", "\"", "#", "!",
     }.Select(Encoding.ASCII.GetBytes)];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return Yaml.TextSeed("keepalived", "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
-        yield return Yaml.TextSeed("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
-        yield return Yaml.TextSeed("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
-        yield return Yaml.TextSeed("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");
-        yield return Yaml.TextSeed("nothing", "global_defs {\n}\n");
+        yield return YamlFuzzing.TextSeed("keepalived", "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
+        yield return YamlFuzzing.TextSeed("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
+        yield return YamlFuzzing.TextSeed("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
+        yield return YamlFuzzing.TextSeed("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");
+        yield return YamlFuzzing.TextSeed("nothing", "global_defs {\n}\n");
     }
 
     protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes)
     {
         var text = TextFileDecoder.Decode(input);
-        IReadOnlyList<RouterHost> hosts = KeepalivedFile.Recognizes(text)
-            ? [KeepalivedImport.Run("keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes), LocalHost.Unknown, notes)]
+        IReadOnlyList<NodeVirtualRouters> hosts = KeepalivedFile.Recognizes(text)
+            ? [KeepalivedImport.Run("keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes), LocalHostFacts.Unknown, notes)]
             : UcarpImport.Run("rc.local", UcarpFile.Read("rc.local", text), notes);
-        return new RouterConfiguration("files", "a password", hosts).Translate(DefaultOptions, notes);
+        return new VirtualRouterConfiguration("files", "a password", hosts).Translate(DefaultOptions, notes);
     }
 }

@@ -8,9 +8,9 @@ namespace Membership.Fuzz.Targets;
 /// <summary>
 /// Base class for fuzzing the JSON lines between daemon and keeper. An accepted message must have no null item and no undefined enum value, and must round-trip.
 /// </summary>
-internal abstract class KeeperLineTarget : Target
+internal abstract class KeeperLineTarget : FuzzTarget
 {
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
 
     public override bool IsText => true;
 
@@ -20,15 +20,15 @@ internal abstract class KeeperLineTarget : Target
     public override IReadOnlyList<byte[]> DictionaryTokens => JsonTokens.All;
 
     // A rejected line allocates an exception and its message.
-    public override long AllocationMax(int length) => (10_000L * length) + (128 * 1024);
+    public override long GetAllocationLimit(int length) => (10_000L * length) + (128 * 1024);
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override int Weight => 4;
+    public override int CampaignWeight => 4;
 
     protected abstract IEnumerable<byte[]> Examples { get; }
 
-    public override IEnumerable<Seed> Seeds() => Examples.Select((line, index) => new Seed($"message-{index}", line));
+    public override IEnumerable<SeedInput> CreateSeedInputs() => Examples.Select((line, index) => new SeedInput($"message-{index}", line));
 
     public override int Run(ReadOnlySpan<byte> input)
     {

@@ -5,7 +5,7 @@ using Membership.Links;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Fuzzes the decrypted body of a datagram from an authenticated member: heartbeats, probes, suspicions, frames and fragments.</summary>
-internal sealed class LinkBodyTarget : Target, IDisposable
+internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
 {
     private const int Accepted = 0, Malformed = 1, WrongTarget = 2, BadFragment = 3, Left = 4;
 
@@ -13,11 +13,11 @@ internal sealed class LinkBodyTarget : Target, IDisposable
     private LinkLayer _links;
     private bool _hasLeft;
     private DatagramForger _forger;
-    private Cluster _cluster;
+    private FuzzCluster _cluster;
 
     public LinkBodyTarget()
     {
-        _cluster = new Cluster(2, usesRealCipher: false);
+        _cluster = new FuzzCluster(2, usesRealCipher: false);
         _forger = new DatagramForger(_cluster);
         _links = null!; // set by ResetState
         ResetState();
@@ -25,73 +25,73 @@ internal sealed class LinkBodyTarget : Target, IDisposable
 
     public override string Name => "links/body";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["taken", "Malformed", "WrongTarget", "BadFragment", "said that it leaves"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", "Malformed", "WrongTarget", "BadFragment", "said that it leaves"];
 
-    public override int LengthMax => 1400;
+    public override int MaxInputBytes => 1400;
 
     public override bool IsStateful => true;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var kind in new[] { BodyKind.Heartbeat, BodyKind.Probe, BodyKind.ProbeReply })
+        foreach (var kind in new[] { DatagramBodyKind.Heartbeat, DatagramBodyKind.Probe, DatagramBodyKind.ProbeReply })
         {
             var body = EncodeTargetedBody(kind, ConnectivityReport.Bytes);
-            new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0).Write(body.AsSpan(1 + BodyTarget.Bytes));
-            yield return new Seed(kind.ToString().ToLowerInvariant(), body);
+            new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0).Write(body.AsSpan(1 + DatagramDestination.Bytes));
+            yield return new SeedInput(kind.ToString().ToLowerInvariant(), body);
         }
 
-        foreach (var kind in new[] { BodyKind.HeartbeatWithIds, BodyKind.ProbeWithIds, BodyKind.ProbeReplyWithIds })
+        foreach (var kind in new[] { DatagramBodyKind.HeartbeatWithIds, DatagramBodyKind.ProbeWithIds, DatagramBodyKind.ProbeReplyWithIds })
         {
             var report = new ConnectivityReport(5, true, 1, new NodeSet(3), 1000, 0, 0);
             var body = EncodeTargetedBody(kind, report.BytesWithIds);
-            report.WriteWithIds(body.AsSpan(1 + BodyTarget.Bytes), _cluster.Table);
-            yield return new Seed(kind.ToString().ToLowerInvariant(), body);
+            report.WriteWithIds(body.AsSpan(1 + DatagramDestination.Bytes), _cluster.Table);
+            yield return new SeedInput(kind.ToString().ToLowerInvariant(), body);
         }
 
-        yield return new Seed("path-probe", EncodeTargetedBody(BodyKind.PathProbe, 900));
-        yield return new Seed("path-reply", EncodeTargetedBody(BodyKind.PathReply, 2));
+        yield return new SeedInput("path-probe", EncodeTargetedBody(DatagramBodyKind.PathProbe, 900));
+        yield return new SeedInput("path-reply", EncodeTargetedBody(DatagramBodyKind.PathReply, 2));
         var suspicion = new byte[1 + SuspicionBody.Bytes];
-        suspicion[0] = (byte)BodyKind.Suspicion;
+        suspicion[0] = (byte)DatagramBodyKind.Suspicion;
         new SuspicionBody(new NodeSet(1), TimeSpan.FromMilliseconds(300)).Write(suspicion.AsSpan(1));
-        yield return new Seed("suspicion", suspicion);
+        yield return new SeedInput("suspicion", suspicion);
         var named = new SuspicionBody(new NodeSet(1), TimeSpan.FromMilliseconds(300));
         var names = new byte[1 + named.BytesWithIds];
-        names[0] = (byte)BodyKind.SuspicionWithIds;
+        names[0] = (byte)DatagramBodyKind.SuspicionWithIds;
         named.WriteWithIds(names.AsSpan(1), _cluster.Table);
-        yield return new Seed("namedsuspicion", names);
-        yield return new Seed("leaving", [(byte)BodyKind.Leaving]);
-        yield return new Seed("frame", [(byte)BodyKind.Frame, .. new byte[40]]);
-        yield return new Seed("targeted-frame", EncodeTargetedBody(BodyKind.TargetedFrame, 40));
-        yield return new Seed("fragment-whole", EncodeFragment(7, 0, 1, 60, 60));
-        yield return new Seed("fragment-first", EncodeFragment(8, 0, 3, 150, 60));
-        yield return new Seed("fragment-last", EncodeFragment(8, 2, 3, 150, 60));
-        yield return new Seed("fragment-of-64", EncodeFragment(9, 0, 64, 64 * 20, 20));
-        yield return new Seed("fragment-targeted", [.. EncodeTargetedBody(BodyKind.TargetedFragment, 0), .. EncodeFragment(10, 0, 2, 80, 40)[1..]]);
+        yield return new SeedInput("namedsuspicion", names);
+        yield return new SeedInput("leaving", [(byte)DatagramBodyKind.Leaving]);
+        yield return new SeedInput("frame", [(byte)DatagramBodyKind.Frame, .. new byte[40]]);
+        yield return new SeedInput("targeted-frame", EncodeTargetedBody(DatagramBodyKind.TargetedFrame, 40));
+        yield return new SeedInput("fragment-whole", EncodeFragment(7, 0, 1, 60, 60));
+        yield return new SeedInput("fragment-first", EncodeFragment(8, 0, 3, 150, 60));
+        yield return new SeedInput("fragment-last", EncodeFragment(8, 2, 3, 150, 60));
+        yield return new SeedInput("fragment-of-64", EncodeFragment(9, 0, 64, 64 * 20, 20));
+        yield return new SeedInput("fragment-targeted", [.. EncodeTargetedBody(DatagramBodyKind.TargetedFragment, 0), .. EncodeFragment(10, 0, 2, 80, 40)[1..]]);
     }
 
     public override void Reset() => ResetState();
 
-    public override void Prepare()
+    public override void PrepareExecution()
     {
-        if (_hasLeft || _links.Dropped(DropReason.StaleSession) != 0) ResetState();
+        if (_hasLeft || _links.GetDropCount(DropReason.StaleSession) != 0) ResetState();
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return Malformed;
-        var before = (_links.Dropped(DropReason.Malformed), _links.Dropped(DropReason.WrongTarget), _links.Dropped(DropReason.BadFragment));
-        _links.OnDatagram(_cluster.Now, Cluster.FirstLink, new NodeId(2), _forger.Seal(input), _sink);
-        if (_links.Dropped(DropReason.Malformed) != before.Item1) return Malformed;
-        if (_links.Dropped(DropReason.WrongTarget) != before.Item2) return WrongTarget;
-        if (_links.Dropped(DropReason.BadFragment) != before.Item3) return BadFragment;
-        _hasLeft = input is [(byte)BodyKind.Leaving];
+        var before = (_links.GetDropCount(DropReason.Malformed), _links.GetDropCount(DropReason.WrongTarget), _links.GetDropCount(DropReason.BadFragment));
+        _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(input), _sink);
+        if (_links.GetDropCount(DropReason.Malformed) != before.Item1) return Malformed;
+        if (_links.GetDropCount(DropReason.WrongTarget) != before.Item2) return WrongTarget;
+        if (_links.GetDropCount(DropReason.BadFragment) != before.Item3) return BadFragment;
+        _hasLeft = input is [(byte)DatagramBodyKind.Leaving];
         return _hasLeft ? Left : Accepted;
     }
 
     /// <summary>Turns most leave announcements into another kind of body, because each one ends the peer's session and forces a rebuild of the cluster.</summary>
-    public override void Repair(Span<byte> input)
+    public override void RepairMutatedInput(Span<byte> input)
     {
-        if (input is [(byte)BodyKind.Leaving, ..]) input[0] = (byte)BodyKind.Suspicion;
+        if (input is [(byte)DatagramBodyKind.Leaving, ..]) input[0] = (byte)DatagramBodyKind.Suspicion;
     }
 
     // Rebuilds the cluster. Also called after the peer has announced that it leaves, which ends its session.
@@ -100,12 +100,12 @@ internal sealed class LinkBodyTarget : Target, IDisposable
         _hasLeft = false;
         _cluster.Dispose();
         _forger.Dispose();
-        _cluster = Cluster.CreateFormedPair();
+        _cluster = FuzzCluster.CreateFormedPair();
         _forger = new DatagramForger(_cluster);
         _links = _cluster.Nodes[0].Core.Links;
 
         // Reassembly allocates a peer's four 64 KiB buffers when its first authenticated fragments arrive, and keeps them. Trigger that here, outside the measurement.
-        for (uint frame = 0; frame < Reassembly.FramesMax; frame++) _links.OnDatagram(_cluster.Now, Cluster.FirstLink, new NodeId(2), _forger.Seal(EncodeFragment(frame, 0, 2, 80, 40)), _sink);
+        for (uint frame = 0; frame < FragmentReassembler.IncompleteFramesMax; frame++) _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(EncodeFragment(frame, 0, 2, 80, 40)), _sink);
     }
 
     public void Dispose()
@@ -114,19 +114,19 @@ internal sealed class LinkBodyTarget : Target, IDisposable
         _cluster.Dispose();
     }
 
-    private byte[] EncodeTargetedBody(BodyKind kind, int extraBytes)
+    private byte[] EncodeTargetedBody(DatagramBodyKind kind, int extraBytes)
     {
-        var body = new byte[1 + BodyTarget.Bytes + extraBytes];
+        var body = new byte[1 + DatagramDestination.Bytes + extraBytes];
         body[0] = (byte)kind;
-        new BodyTarget(new NodeId(1), _cluster.Nodes[0].Incarnation.Short, Cluster.FirstLink).Write(body.AsSpan(1));
-        if (extraBytes == 2) BinaryPrimitives.WriteUInt16LittleEndian(body.AsSpan(1 + BodyTarget.Bytes), 1232);
+        new DatagramDestination(new NodeId(1), _cluster.Nodes[0].Incarnation.ShortId, FuzzCluster.FirstLink).Write(body.AsSpan(1));
+        if (extraBytes == 2) BinaryPrimitives.WriteUInt16LittleEndian(body.AsSpan(1 + DatagramDestination.Bytes), 1232);
         return body;
     }
 
     private static byte[] EncodeFragment(uint frame, byte index, byte count, int bytes, int fragmentBytes)
     {
         var body = new byte[1 + FragmentHeader.Bytes + Math.Min(fragmentBytes, bytes - (index * fragmentBytes))];
-        body[0] = (byte)BodyKind.Fragment;
+        body[0] = (byte)DatagramBodyKind.Fragment;
         new FragmentHeader(frame, index, count, bytes, fragmentBytes).Write(body.AsSpan(1));
         return body;
     }
@@ -139,15 +139,15 @@ internal sealed class NullLinkEffects : ILinkEffects
     {
     }
 
-    public void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
+    public void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
     {
     }
 
-    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason)
+    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason)
     {
     }
 
-    public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears)
+    public void PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears)
     {
     }
 
@@ -159,7 +159,7 @@ internal sealed class NullLinkEffects : ILinkEffects
     {
     }
 
-    public void Incompatible(NodeId peer, string local, string remote)
+    public void IncompatiblePeerDetected(NodeId peer, string local, string remote)
     {
     }
 }

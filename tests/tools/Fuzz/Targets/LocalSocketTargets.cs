@@ -15,29 +15,29 @@ namespace Membership.Fuzz.Targets;
 /// <summary>
 /// Base class for fuzzing the local fast-path socket, where each frame has a four-byte length prefix. The reader must return exactly the frames that were sent.
 /// </summary>
-internal abstract class LocalFrameTarget : Target
+internal abstract class FastPathFrameTarget : FuzzTarget
 {
-    public override IReadOnlyList<string> Outcomes { get; } = ["whole frames", "cut off or refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["whole frames", "cut off or refused"];
 
     // Buffers have a fixed minimum size. A length prefix alone must not cause an allocation of that length.
-    public override long AllocationMax(int length) => (400L * length) + (1024 * 1024);
+    public override long GetAllocationLimit(int length) => (400L * length) + (1024 * 1024);
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override int Weight => 2;
+    public override int CampaignWeight => 2;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("one", AddLengthPrefix([0x7a, 1, 9]));
-        yield return new Seed("three", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([0x7a, 100, .. new byte[100]]), .. AddLengthPrefix([0x78, 2])]);
-        yield return new Seed("empty-frame", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([])]);
-        yield return new Seed("cut", AddLengthPrefix([0x7a, 1, 9])[..^1]);
+        yield return new SeedInput("one", AddLengthPrefix([0x7a, 1, 9]));
+        yield return new SeedInput("three", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([0x7a, 100, .. new byte[100]]), .. AddLengthPrefix([0x78, 2])]);
+        yield return new SeedInput("empty-frame", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([])]);
+        yield return new SeedInput("cut", AddLengthPrefix([0x7a, 1, 9])[..^1]);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         var rest = input;
-        foreach (var frame in Read(input.ToArray()))
+        foreach (var frame in SendAndReadFrames(input.ToArray()))
         {
             if (!rest.StartsWith(AddLengthPrefix(frame))) throw new PropertyViolationException("the reader returned a frame that was not sent");
             rest = rest[(sizeof(int) + frame.Length)..];
@@ -50,7 +50,7 @@ internal abstract class LocalFrameTarget : Target
     }
 
     /// <summary>Sends the bytes, closes the connection and returns the frames that the product's reader found.</summary>
-    protected abstract List<byte[]> Read(byte[] sent);
+    protected abstract List<byte[]> SendAndReadFrames(byte[] sent);
 
     protected virtual bool IsReadable(ReadOnlySpan<byte> frame) => true;
 
@@ -58,18 +58,18 @@ internal abstract class LocalFrameTarget : Target
 }
 
 /// <summary>Fuzzes the daemon's end of the fast-path socket with lock requests. The bytes arrive in small chunks.</summary>
-internal sealed class LocalRequestTarget : LocalFrameTarget
+internal sealed class FastPathRequestTarget : FastPathFrameTarget
 {
     private static readonly FastPathRequestFormat<byte[]> Requests = new(
-        (in ReadOnlySequence<byte> bytes) => StreamingLockClient.Requests.Read(bytes) is null ? [] : bytes.ToArray(), _ => true);
+        (in ReadOnlySequence<byte> bytes) => StreamingLockClient.RequestFormat.Read(bytes) is null ? [] : bytes.ToArray(), _ => true);
 
     public override string Name => "local/requests";
 
-    protected override List<byte[]> Read(byte[] sent)
+    protected override List<byte[]> SendAndReadFrames(byte[] sent)
     {
         List<byte[]> frames = [];
         using var client = new ScriptedClient(sent);
-        using var fastPath = new FastPathConnection<byte[]>(client, LengthMax, Requests);
+        using var fastPath = new FastPathConnection<byte[]>(client, MaxInputBytes, Requests);
         try
         {
             while (Next()) frames.Add(fastPath.Current);
@@ -93,7 +93,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
     {
         try
         {
-            return StreamingLockClient.Requests.Read(new ReadOnlySequence<byte>(frame.ToArray())) is not null;
+            return StreamingLockClient.RequestFormat.Read(new ReadOnlySequence<byte>(frame.ToArray())) is not null;
         }
         catch (Exception refused) when (refused is InvalidDataException or InvalidProtocolBufferException)
         {
@@ -103,9 +103,9 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
 
     private sealed class ScriptedClient(byte[] sent) : IClientConnection
     {
-        private readonly int _partBytes = 1 + (sent.Length % 23);
+        private readonly int _chunkBytes = 1 + (sent.Length % 23);
         private IRingClient? _waiting;
-        private int _at;
+        private int _readOffset;
         private int _calls;
 
         public void Wake() => Interlocked.Exchange(ref _waiting, null)?.OnReadable();
@@ -113,9 +113,9 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
         public int? Receive(Span<byte> buffer)
         {
             if (++_calls % 3 == 0) return null;
-            var count = Math.Min(Math.Min(_partBytes, buffer.Length), sent.Length - _at);
-            sent.AsSpan(_at, count).CopyTo(buffer);
-            _at += count;
+            var count = Math.Min(Math.Min(_chunkBytes, buffer.Length), sent.Length - _readOffset);
+            sent.AsSpan(_readOffset, count).CopyTo(buffer);
+            _readOffset += count;
             return count;
         }
 
@@ -130,13 +130,13 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
 }
 
 /// <summary>Fuzzes the client library's end of the fast-path socket, using a real Unix socket.</summary>
-internal sealed class LocalResponseTarget : LocalFrameTarget
+internal sealed class FastPathResponseTarget : FastPathFrameTarget
 {
     private readonly UnixDomainSocketEndPoint _address = new($"\0membership-fuzz-{Guid.NewGuid()}");
 
     public override string Name => "local/responses";
 
-    protected override List<byte[]> Read(byte[] sent)
+    protected override List<byte[]> SendAndReadFrames(byte[] sent)
     {
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

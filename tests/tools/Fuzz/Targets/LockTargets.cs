@@ -42,7 +42,7 @@ internal sealed class LockTableHarness
         new LockOperation.Close(3),
     ];
 
-    private ILargeTable Table => _node;
+    private ISnapshotReplicatedTable Table => _node;
 
     public void BeginView()
     {
@@ -76,7 +76,7 @@ internal sealed class LockTableHarness
 }
 
 /// <summary>Fuzzes lock operations by applying them to a live table. Another member must then be able to read that table's snapshot.</summary>
-internal sealed class LockOperationTarget : OperationTarget
+internal sealed class LockOperationTarget : TableOperationTarget
 {
     public override string Name => "locks/operations";
 
@@ -98,22 +98,22 @@ internal sealed class LockOperationTarget : OperationTarget
 }
 
 /// <summary>Fuzzes the lock table snapshot that is transferred to a joining member.</summary>
-internal sealed class LockStateTarget : TableTarget
+internal sealed class LockSnapshotTarget : ReplicatedTableTarget
 {
     public override string Name => "locks/state";
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (protocolVersion, count) in Versions.SelectMany(_ => new[] { 1, 7, 11 }, (protocolVersion, count) => (protocolVersion, count)))
+        foreach (var (protocolVersion, count) in ProtocolVersionsToSeed.SelectMany(_ => new[] { 1, 7, 11 }, (protocolVersion, count) => (protocolVersion, count)))
         {
             var harness = new LockTableHarness(protocolVersion);
             harness.BeginView();
             foreach (var operation in LockTableHarness.Operations.Take(count)) harness.Apply(new NodeId(2), operation.ToBytes());
-            yield return new Seed($"version-{protocolVersion}-after-{count}", [(byte)protocolVersion, .. harness.WriteSnapshot()]);
+            yield return new SeedInput($"version-{protocolVersion}-after-{count}", [(byte)protocolVersion, .. harness.WriteSnapshot()]);
         }
     }
 
-    protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
+    protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
         var harness = new LockTableHarness(SelectProtocolVersion(selector));
         if (!harness.TryReadSnapshot(bytes)) return false;

@@ -7,10 +7,10 @@ using Membership.Fuzz.Engine;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Base class for fuzzing <c>mbr config import</c> with a Pacemaker file and a fixed corosync.conf. The daemon must accept the resulting configuration.</summary>
-internal abstract class PacemakerTarget : DiskTarget
+internal abstract class PacemakerTarget : FileParserTarget
 {
     // Uses IP addresses instead of host names, so that the import performs no DNS lookups.
-    private static ReadOnlySpan<byte> Corosync => """
+    private static ReadOnlySpan<byte> CorosyncConfiguration => """
         totem {
             version: 2
             cluster_name: web
@@ -44,16 +44,16 @@ internal abstract class PacemakerTarget : DiskTarget
         }.Select(Encoding.UTF8.GetBytes),
     ];
 
-    public override int LengthMax => 2048;
+    public override int MaxInputBytes => 2048;
 
     // The command reads each file into a buffer of the largest size that it accepts.
-    public override long AllocationMax(int length) => (10_000L * length) + (16 * 1024 * 1024);
+    public override long GetAllocationLimit(int length) => (10_000L * length) + (16 * 1024 * 1024);
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         using var output = new MemoryStream();
         var host = new CliHost(Stream.Null, output, Stream.Null) { Connector = new DaemonConnector(_ => null) };
-        string[] files = [Write("corosync.conf", Corosync), Write("pacemaker", input)];
+        string[] files = [WriteTemporaryFile("corosync.conf", CorosyncConfiguration), WriteTemporaryFile("pacemaker", input)];
         try
         {
             ConfigImportCommand.Create(host).Parse(files)
@@ -72,14 +72,14 @@ internal abstract class PacemakerTarget : DiskTarget
 }
 
 /// <summary>Fuzzes the import of <c>crm configure show</c> output.</summary>
-internal sealed class CrmTarget : PacemakerTarget
+internal sealed class CrmImportTarget : PacemakerTarget
 {
     public override string Name => "import/pacemaker-crm";
 
-    public override IEnumerable<Seed> Seeds() =>
+    public override IEnumerable<SeedInput> CreateSeedInputs() =>
     [
-        Yaml.TextSeed("switch", "primitive pdu stonith:fence_apc params ip=10.0.9.1 username=ha password=x pcmk_host_map=\"n1:1;n2:2,3\"\n"),
-        Yaml.TextSeed("boards", """
+        YamlFuzzing.TextSeed("switch", "primitive pdu stonith:fence_apc params ip=10.0.9.1 username=ha password=x pcmk_host_map=\"n1:1;n2:2,3\"\n"),
+        YamlFuzzing.TextSeed("boards", """
             node 1: n1
             node 2: n2
             primitive b1 stonith:fence_ipmilan \
@@ -97,7 +97,7 @@ internal sealed class CrmTarget : PacemakerTarget
 }
 
 /// <summary>Fuzzes the import of Pacemaker's cluster information base (CIB) in XML.</summary>
-internal sealed class CibTarget : PacemakerTarget
+internal sealed class CibImportTarget : PacemakerTarget
 {
     private const string Device = """
         <primitive id="pdu" class="stonith" type="fence_apc"><instance_attributes id="a">
@@ -110,10 +110,10 @@ internal sealed class CibTarget : PacemakerTarget
 
     public override string Name => "import/pacemaker-cib";
 
-    public override IEnumerable<Seed> Seeds() =>
+    public override IEnumerable<SeedInput> CreateSeedInputs() =>
     [
-        Yaml.TextSeed("switch", $"<cib><configuration><resources>\n{Device}\n</resources></configuration></cib>\n"),
-        Yaml.TextSeed("levels", $"""
+        YamlFuzzing.TextSeed("switch", $"<cib><configuration><resources>\n{Device}\n</resources></configuration></cib>\n"),
+        YamlFuzzing.TextSeed("levels", $"""
             <cib><configuration>
             <crm_config><cluster_property_set id="o"><nvpair name="stonith-timeout" value="60s"/></cluster_property_set></crm_config>
             <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>

@@ -6,7 +6,7 @@ using Membership.Totem;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Fuzzes quorum messages as the ring delivers them. The first byte selects the sender, and whether the view's reports are still being exchanged.</summary>
-internal sealed class QuorumMessageTarget : Target, IQuorumEffects
+internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
 {
     private static readonly ViewMember[] Members = [new(new NodeId(1), 11), new(new NodeId(2), 22), new(new NodeId(3), 33)];
     private static readonly RingId Ring = new(new NodeId(1), 4, 11);
@@ -18,19 +18,19 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
 
     public override string Name => "quorum/message";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["understood", "of another ring", "malformed"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["understood", "of another ring", "malformed"];
 
-    public override int LengthMax => 512;
+    public override int MaxInputBytes => 512;
 
     public override bool IsStateful => true;
 
-    // The acknowledgement that ends a round makes the node evaluate all queued proposals. Each produces a quorum state whose text names every node. In a real cluster a member has at most QuorumNode.ChangesMax (64) proposals pending, so three members have 192. Here only the block size (2048) limits them, and this bound allows 2 KiB for each.
+    // The acknowledgement that ends a round makes the node evaluate all queued proposals. Each produces a quorum state whose text names every node. In a real cluster a member has at most QuorumNode.LocalChangesMax (64) proposals pending, so three members have 192. Here only the block size (2048) limits them, and this bound allows 2 KiB for each.
     // The largest allocation in 1.3 million executions was 203224 bytes, so this target cannot detect smaller allocations caused by a declared length. The record inside a report has its own target (quorum/record), with a bound of 4 KiB plus 40 bytes per input byte.
-    public override long AllocationMax(int length) => (4L * length) + (4 * 1024 * 1024);
+    public override long GetAllocationLimit(int length) => (4L * length) + (4 * 1024 * 1024);
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (name, record) in new[] { ("empty", QuorumRecord.Empty), ("small", Records.Small), ("wide", Records.Wide) })
+        foreach (var (name, record) in new[] { ("empty", QuorumRecord.Empty), ("small", QuorumRecordExamples.Small), ("wide", QuorumRecordExamples.Wide) })
         {
             yield return CreateSeed($"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => new QuorumReport(false, true, false, record).Write(writer));
             yield return CreateSeed($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer => new QuorumReport(true, false, true, record).Write(writer));
@@ -40,21 +40,21 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         {
             yield return CreateSeed($"propose-{kind}".ToLowerInvariant(), 1, QuorumMessageKind.Propose, Ring, writer =>
             {
-                writer.UInt64(5);
-                writer.Byte((byte)kind);
-                writer.UInt16(2);
-                writer.UInt64(3);
-                writer.Byte(1);
+                writer.WriteUInt64(5);
+                writer.WriteByte((byte)kind);
+                writer.WriteUInt16(2);
+                writer.WriteUInt64(3);
+                writer.WriteByte(1);
             });
         }
 
-        yield return CreateSeed("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.UInt64(1));
-        yield return CreateSeed("other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.UInt64(1));
-        yield return CreateSeed("elsewhere", 2, QuorumMessageKind.LastGrantElsewhere, Ring, writer => writer.UInt32(5));
+        yield return CreateSeed("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.WriteUInt64(1));
+        yield return CreateSeed("other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.WriteUInt64(1));
+        yield return CreateSeed("elsewhere", 2, QuorumMessageKind.LastGrantElsewhere, Ring, writer => writer.WriteUInt32(5));
         yield return CreateSeed("witness", 2, QuorumMessageKind.Witness, Ring, writer =>
         {
-            writer.Byte(1);
-            writer.UInt64(9);
+            writer.WriteByte(1);
+            writer.WriteUInt64(9);
         });
     }
 
@@ -69,8 +69,8 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         node.OnMessage(default, new Delivery(Ring, new Seq(9), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 1), input[1..], this);
         if (node.MalformedCount != before) return 2;
         var reader = new StateReader(input[1..]);
-        reader.Byte();
-        return reader.Ring() == Ring ? 0 : 1;
+        reader.ReadByte();
+        return reader.ReadRingId() == Ring ? 0 : 1;
     }
 
     public void Submit(ReadOnlySpan<byte> payload)
@@ -94,8 +94,8 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         _node = CreateNode();
         _nodeAwaitingReports = CreateNode();
         var writer = new StateWriter();
-        writer.Byte((byte)QuorumMessageKind.Report);
-        writer.Ring(Ring);
+        writer.WriteByte((byte)QuorumMessageKind.Report);
+        writer.WriteRingId(Ring);
         new QuorumReport(false, false, true, QuorumRecord.Empty).Write(writer);
         foreach (var member in Members) _node.OnMessage(default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(), this);
     }
@@ -108,13 +108,13 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         return node;
     }
 
-    private static Seed CreateSeed(string name, byte selector, QuorumMessageKind kind, RingId ring, Action<StateWriter> write)
+    private static SeedInput CreateSeed(string name, byte selector, QuorumMessageKind kind, RingId ring, Action<StateWriter> write)
     {
         var writer = new StateWriter();
-        writer.Byte(selector);
-        writer.Byte((byte)kind);
-        writer.Ring(ring);
+        writer.WriteByte(selector);
+        writer.WriteByte((byte)kind);
+        writer.WriteRingId(ring);
         write(writer);
-        return new Seed(name, writer.ToArray());
+        return new SeedInput(name, writer.ToArray());
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
 
     public DecisionLog Log { get; } = new();
 
-    public ISmallTable Table { get; }
+    public IInlineReplicatedTable Table { get; }
 
     /// <summary>Creates a harness and applies the given number of leading <see cref="Operations"/> to it.</summary>
     public static ResourceTableHarness CreateAfter(uint protocolVersion, int operations)
@@ -113,11 +113,11 @@ internal sealed class ResourceTableHarness : IFailoverEffects
 }
 
 /// <summary>Fuzzes resource operations by applying them to a live table. Another member must then be able to read that table's state.</summary>
-internal sealed class ResourceOperationTarget : OperationTarget
+internal sealed class ResourceOperationTarget : TableOperationTarget
 {
     public override string Name => "resources/operations";
 
-    public override int Weight => 1;
+    public override int CampaignWeight => 1;
 
     protected override IEnumerable<byte[]> Examples => ResourceTableHarness.Operations.Select(operation => operation.ToBytes());
 
@@ -141,23 +141,23 @@ internal sealed class ResourceOperationTarget : OperationTarget
 }
 
 /// <summary>Fuzzes the resource table state received from another member or read from disk. The first byte is the protocol version, plus 128 for the on-disk format.</summary>
-internal sealed class ResourceStateTarget : TableTarget
+internal sealed class ResourceStateTarget : ReplicatedTableTarget
 {
     private const byte DurableFlag = 128;
 
     public override string Name => "resources/state";
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (protocolVersion, operations) in Versions.SelectMany(_ => new[] { 4, 21, 30 }, (protocolVersion, operations) => (protocolVersion, operations)))
+        foreach (var (protocolVersion, operations) in ProtocolVersionsToSeed.SelectMany(_ => new[] { 4, 21, 30 }, (protocolVersion, operations) => (protocolVersion, operations)))
         {
             var harness = ResourceTableHarness.CreateAfter(protocolVersion, operations);
-            yield return new Seed($"sent-{protocolVersion}-{operations}", [(byte)protocolVersion, .. harness.SerializeState()]);
-            yield return new Seed($"stored-{protocolVersion}-{operations}", [(byte)(protocolVersion | DurableFlag), .. harness.SerializeDurableState()]);
+            yield return new SeedInput($"sent-{protocolVersion}-{operations}", [(byte)protocolVersion, .. harness.SerializeState()]);
+            yield return new SeedInput($"stored-{protocolVersion}-{operations}", [(byte)(protocolVersion | DurableFlag), .. harness.SerializeDurableState()]);
         }
     }
 
-    protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
+    protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
         var harness = new ResourceTableHarness(SelectProtocolVersion(selector));
         var before = harness.SerializeState();

@@ -23,15 +23,15 @@ internal static class RingExamples
 /// <param name="writeAgain">Writes the second instance.</param>
 internal sealed class RoundTripChecker(int bytesMax, PacketEncoder write, PacketDecoder readAgain, PacketEncoder writeAgain)
 {
-    private readonly byte[] _once = new byte[bytesMax];
-    private readonly byte[] _twice = new byte[bytesMax];
+    private readonly byte[] _firstEncoding = new byte[bytesMax];
+    private readonly byte[] _secondEncoding = new byte[bytesMax];
 
     /// <summary>Throws if the parsed packet does not round-trip.</summary>
     /// <param name="packetKind">The kind of packet, for the error message.</param>
     public void Check(string packetKind)
     {
-        var length = write(_once);
-        if (!readAgain(_once.AsSpan(1, length - 1)) || writeAgain(_twice) != length || !_twice.AsSpan(0, length).SequenceEqual(_once.AsSpan(0, length)))
+        var length = write(_firstEncoding);
+        if (!readAgain(_firstEncoding.AsSpan(1, length - 1)) || writeAgain(_secondEncoding) != length || !_secondEncoding.AsSpan(0, length).SequenceEqual(_firstEncoding.AsSpan(0, length)))
             throw new PropertyViolationException($"{packetKind} was accepted but does not round-trip");
     }
 }
@@ -43,24 +43,24 @@ internal delegate int PacketEncoder(Span<byte> buffer);
 internal delegate bool PacketDecoder(ReadOnlySpan<byte> bytes);
 
 /// <summary>Fuzzes the ring's token. The input excludes the kind byte.</summary>
-internal sealed class TokenTarget : Target
+internal sealed class TokenTarget : FuzzTarget
 {
     private readonly Token _token = new();
-    private readonly Token _again = new();
+    private readonly Token _reparsedToken = new();
     private readonly byte[] _written = new byte[Token.BytesMax];
 
     public override string Name => "totem/token";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "more requests than a token has", "bytes left over or missing", "numbers that cannot be"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "more requests than a token has", "bytes left over or missing", "numbers that cannot be"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("idle", Write(0));
-        yield return new Seed("one-request", Write(1));
-        yield return new Seed("full", Write(Token.RequestsMax));
-        byte[] many = [.. Write(Token.RequestsMax), .. new byte[10]];
-        many[73] = Token.RequestsMax + 1;
-        yield return new Seed("one-too-many", many);
+        yield return new SeedInput("idle", Write(0));
+        yield return new SeedInput("one-request", Write(1));
+        yield return new SeedInput("full", Write(Token.RetransmitRequestsMax));
+        byte[] many = [.. Write(Token.RetransmitRequestsMax), .. new byte[10]];
+        many[73] = Token.RetransmitRequestsMax + 1;
+        yield return new SeedInput("one-too-many", many);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -68,13 +68,13 @@ internal sealed class TokenTarget : Target
         if (_token.TryRead(input))
         {
             var length = _token.Write(_written);
-            if (!input.SequenceEqual(_written.AsSpan(1, length - 1)) || !_again.TryRead(_written.AsSpan(1, length - 1)))
+            if (!input.SequenceEqual(_written.AsSpan(1, length - 1)) || !_reparsedToken.TryRead(_written.AsSpan(1, length - 1)))
                 throw new PropertyViolationException("a token was accepted but does not round-trip");
             return 0;
         }
 
         if (input.Length < 74) return 1;
-        if (input[73] > Token.RequestsMax) return 2;
+        if (input[73] > Token.RetransmitRequestsMax) return 2;
         return input.Length != 74 + (10 * input[73]) ? 3 : 4;
     }
 
@@ -87,22 +87,22 @@ internal sealed class TokenTarget : Target
             Seq = new Seq(500),
             Aru = new Seq(requests == 0 ? 500UL : 100),
             AruNode = new NodeId(2),
-            FlowBytes = 1000,
+            BytesSentLastRotation = 1000,
             BacklogBytes = 2000,
             RecoveringNode = new NodeId(3),
             LastSender = new NodeId(1),
             IdleRotations = 1,
-            HeldOut = new NodeSet(4),
-            HeldOutSoFar = new NodeSet(2),
+            ExcludedNodes = new NodeSet(4),
+            NodesExcludedThisRotation = new NodeSet(2),
         };
-        for (var i = 0; i < requests; i++) token.TryAddRequest(new SeqRange(new Seq(101 + (ulong)(5 * i)), 2));
+        for (var i = 0; i < requests; i++) token.TryAddRetransmitRequest(new SeqRange(new Seq(101 + (ulong)(5 * i)), 2));
         var buffer = new byte[Token.BytesMax];
         return RingExamples.StripKindByte(buffer, token.Write(buffer));
     }
 }
 
 /// <summary>Fuzzes the commit token. The input excludes the kind byte.</summary>
-internal sealed class CommitTokenTarget : Target
+internal sealed class CommitTokenTarget : FuzzTarget
 {
     private readonly CommitToken _token = new(RingExamples.Table);
     private readonly RoundTripChecker _roundTrip;
@@ -115,19 +115,19 @@ internal sealed class CommitTokenTarget : Target
 
     public override string Name => "totem/commit-token";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("first-round", Write(3, 1));
-        yield return new Seed("second-round", Write(3, 4));
-        yield return new Seed("two-members", Write(2, 2));
+        yield return new SeedInput("first-round", Write(3, 1));
+        yield return new SeedInput("second-round", Write(3, 4));
+        yield return new SeedInput("two-members", Write(2, 2));
         var none = Write(2, 2);
         none[20] = 0;
-        yield return new Seed("no-table", none);
+        yield return new SeedInput("no-table", none);
         var large = Write(2, 2);
         large[20] = 65;
-        yield return new Seed("a-table-too-large", large);
+        yield return new SeedInput("a-table-too-large", large);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -139,32 +139,32 @@ internal sealed class CommitTokenTarget : Target
         }
 
         if (input.Length < 29) return 1;
-        return input[20] is 0 or > NodeTable.Max ? 2 : 3;
+        return input[20] is 0 or > NodeTable.NodesMax ? 2 : 3;
     }
 
     private static byte[] Write(int members, ushort visits)
     {
         var token = new CommitToken(RingExamples.Table);
-        token.Begin(RingExamples.Ring);
+        token.ResetForRing(RingExamples.Ring);
         for (var i = 0; i < members; i++)
         {
             token.AddMember(i, 1000 + (ulong)i, (uint)i + 1, new NodeSet(7));
-            token.SetState(i, new OldRingState(RingExamples.OldRing, new Seq(10), new Seq(12), new Seq(9), new NodeSet(1), NodeSet.Empty));
+            token.SetOldRingState(i, new OldRingState(RingExamples.OldRing, new Seq(10), new Seq(12), new Seq(9), new NodeSet(1), NodeSet.Empty));
         }
 
-        token.Visits = visits;
+        token.HopCount = visits;
         var buffer = new byte[CommitToken.BytesMax];
         return RingExamples.StripKindByte(buffer, token.Write(buffer));
     }
 }
 
 /// <summary>Fuzzes the Join message. The input excludes the kind byte.</summary>
-internal sealed class JoinTarget : Target
+internal sealed class JoinMessageTarget : FuzzTarget
 {
     private readonly JoinMessage _join = new(RingExamples.Table);
     private readonly RoundTripChecker _roundTrip;
 
-    public JoinTarget()
+    public JoinMessageTarget()
     {
         var again = new JoinMessage(RingExamples.Table);
         _roundTrip = new RoundTripChecker(JoinMessage.BytesMax, _join.Write, again.TryRead, again.Write);
@@ -172,16 +172,16 @@ internal sealed class JoinTarget : Target
 
     public override string Name => "totem/join";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("all-rows", Write(3, 7));
-        yield return new Seed("own-row", Write(1, 1));
-        yield return new Seed("no-rows", Write(0, 2));
+        yield return new SeedInput("all-rows", Write(3, 7));
+        yield return new SeedInput("own-row", Write(1, 1));
+        yield return new SeedInput("no-rows", Write(0, 2));
         var none = Write(2, 3);
         none[30] = 0;
-        yield return new Seed("no-table", none);
+        yield return new SeedInput("no-table", none);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -193,38 +193,38 @@ internal sealed class JoinTarget : Target
         }
 
         if (input.Length < 40) return 1;
-        return input[30] is 0 or > NodeTable.Max ? 2 : 3;
+        return input[30] is 0 or > NodeTable.NodesMax ? 2 : 3;
     }
 
     private static byte[] Write(int rows, ulong proposal)
     {
-        var join = new JoinMessage(RingExamples.Table) { Epoch = 3, Ring = RingExamples.Ring, RingSequenceMax = 8, Proposal = new NodeSet(proposal) };
-        for (var i = 0; i < rows; i++) join.SetRow(i, new ConnectivityRow(1000 + (ulong)i, 2, new NodeSet(7)));
+        var join = new JoinMessage(RingExamples.Table) { GatherEpoch = 3, LastInstalledRing = RingExamples.Ring, HighestRingSequence = 8, ProposedMembers = new NodeSet(proposal) };
+        for (var i = 0; i < rows; i++) join.SetConnectivityRow(i, new ConnectivityRow(1000 + (ulong)i, 2, new NodeSet(7)));
         var buffer = new byte[JoinMessage.BytesMax];
         return RingExamples.StripKindByte(buffer, join.Write(buffer));
     }
 }
 
 /// <summary>Fuzzes a sequenced data frame: a header followed by message pieces or by an encapsulated frame of an old ring.</summary>
-internal sealed class DataFrameTarget : Target
+internal sealed class DataFrameTarget : FuzzTarget
 {
     public override string Name => "totem/data-frame";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["pieces", "an old ring's frame inside", "too short", "no frame, or flags that are unknown", "no number or sender", "pieces or inner frame that make no sense"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["pieces", "an old ring's frame inside", "too short", "no frame, or flags that are unknown", "no number or sender", "pieces or inner frame that make no sense"];
 
-    public override int LengthMax => 1500;
+    public override int MaxInputBytes => 1500;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        var whole = Frame(0, [Piece.FirstFlag | Piece.LastFlag, 1, 3, 0, 1, 2, 3]);
-        yield return new Seed("one-piece", whole);
-        yield return new Seed("three-pieces", Frame(DataFrame.SafeFlag, [3, 1, 1, 0, 9, 7, 2, 2, 0, 1, 2, 3, 0, 0, 0]));
-        yield return new Seed("padding", Frame(0, [3, 0, 1, 0, 5, Piece.PaddingFlag, 0, 0, 0, 0]));
-        yield return new Seed("first-fragment", Frame(0, [Piece.FirstFlag, 0, 4, 0, 0, 0, 100, 0, 0, 0, 1, 2, 3, 4]));
-        yield return new Seed("last-fragment", Frame(0, [Piece.LastFlag, 0, 4, 0, 7, 0, 1, 2, 3, 4]));
-        yield return new Seed("encapsulated", Frame(DataFrame.EncapsulatedFlag, whole));
-        yield return new Seed("encapsulated-twice", Frame(DataFrame.EncapsulatedFlag, Frame(DataFrame.EncapsulatedFlag, whole)));
-        yield return new Seed("without-number", Frame(0, [3, 1, 0, 0], 0));
+        var whole = EncodeFrame(0, [MessagePiece.FirstFlag | MessagePiece.LastFlag, 1, 3, 0, 1, 2, 3]);
+        yield return new SeedInput("one-piece", whole);
+        yield return new SeedInput("three-pieces", EncodeFrame(DataFrame.SafeFlag, [3, 1, 1, 0, 9, 7, 2, 2, 0, 1, 2, 3, 0, 0, 0]));
+        yield return new SeedInput("padding", EncodeFrame(0, [3, 0, 1, 0, 5, MessagePiece.PaddingFlag, 0, 0, 0, 0]));
+        yield return new SeedInput("first-fragment", EncodeFrame(0, [MessagePiece.FirstFlag, 0, 4, 0, 0, 0, 100, 0, 0, 0, 1, 2, 3, 4]));
+        yield return new SeedInput("last-fragment", EncodeFrame(0, [MessagePiece.LastFlag, 0, 4, 0, 7, 0, 1, 2, 3, 4]));
+        yield return new SeedInput("encapsulated", EncodeFrame(DataFrame.EncapsulatedFlag, whole));
+        yield return new SeedInput("encapsulated-twice", EncodeFrame(DataFrame.EncapsulatedFlag, EncodeFrame(DataFrame.EncapsulatedFlag, whole)));
+        yield return new SeedInput("without-number", EncodeFrame(0, [3, 1, 0, 0], 0));
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -237,14 +237,14 @@ internal sealed class DataFrameTarget : Target
         }
 
         if (frame.IsEncapsulated) return 1;
-        var pieces = new PieceReader(frame.Body);
+        var pieces = new MessagePieceReader(frame.Body);
         var bytes = 0;
         while (pieces.TryNext(out var piece)) bytes += piece.Payload.Length;
         if (pieces.IsMalformed || bytes > input.Length) throw new PropertyViolationException("a frame was accepted but its pieces cannot be parsed");
         return 0;
     }
 
-    private static byte[] Frame(byte flags, byte[] body, ulong seq = 77)
+    private static byte[] EncodeFrame(byte flags, byte[] body, ulong seq = 77)
     {
         var buffer = new byte[DataFrame.HeaderBytes + body.Length];
         DataFrame.WriteHeader(buffer, flags, new NodeId(2), RingExamples.Ring, new Seq(seq), 5);

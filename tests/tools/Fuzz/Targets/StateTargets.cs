@@ -8,10 +8,10 @@ using Membership.Quorum;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Example records and helpers for fuzzing the two files in the state directory.</summary>
-internal static class Records
+internal static class QuorumRecordExamples
 {
     /// <summary>Returns the memory bound for a quorum record. A 10-byte voting configuration entry on disk takes 24 bytes in a list that doubles as it grows. The files are written by this node and protected by a checksum.</summary>
-    public static long AllocationMax(int length) => (40L * length) + 4096;
+    public static long GetAllocationLimit(int length) => (40L * length) + 4096;
 
     public static QuorumRecord Small { get; } = new(7, [new NodeId(1), new NodeId(2)], VotingConfiguration.Initial, [], 3);
 
@@ -38,54 +38,54 @@ internal static class Records
 }
 
 /// <summary>Fuzzes the state file that reserves ring sequence numbers.</summary>
-internal sealed class ReservationTarget : Target
+internal sealed class RingSequenceFileTarget : FuzzTarget
 {
-    private const int Bytes = 56;
+    private const int FileSizeBytes = 56;
 
     public override string Name => "state/reservation";
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "wrong length", "another file", "wrong sum"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "wrong length", "another file", "wrong sum"];
 
-    public override int LengthMax => 128;
+    public override int MaxInputBytes => 128;
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("first", StateDirectory.ReservationFile.Encode(1, new Reservation(1024)));
-        yield return new Seed("late", StateDirectory.ReservationFile.Encode(ulong.MaxValue, new Reservation(ulong.MaxValue / 2)));
+        yield return new SeedInput("first", StateDirectory.ReservationFileFormat.Encode(1, new RingSequenceReservation(1024)));
+        yield return new SeedInput("late", StateDirectory.ReservationFileFormat.Encode(ulong.MaxValue, new RingSequenceReservation(ulong.MaxValue / 2)));
     }
 
-    public override void Repair(Span<byte> input) => Records.FixChecksum(input);
+    public override void RepairMutatedInput(Span<byte> input) => QuorumRecordExamples.FixChecksum(input);
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        if (StateDirectory.ReservationFile.TryDecode(input, out var generation, out var reservation))
-            return input.SequenceEqual(StateDirectory.ReservationFile.Encode(generation, reservation)) ? 0 : throw new PropertyViolationException("a reservation was accepted but does not round-trip");
-        if (input.Length != Bytes) return 1;
+        if (StateDirectory.ReservationFileFormat.TryDecode(input, out var generation, out var reservation))
+            return input.SequenceEqual(StateDirectory.ReservationFileFormat.Encode(generation, reservation)) ? 0 : throw new PropertyViolationException("a reservation was accepted but does not round-trip");
+        if (input.Length != FileSizeBytes) return 1;
         return input.StartsWith("MBRRING1"u8) ? 3 : 2;
     }
 }
 
 /// <summary>Fuzzes the state file that holds the quorum record.</summary>
-internal sealed class QuorumFileTarget : Target
+internal sealed class QuorumFileTarget : FuzzTarget
 {
     public override string Name => "state/quorum";
 
-    public override long AllocationMax(int length) => Records.AllocationMax(length);
+    public override long GetAllocationLimit(int length) => QuorumRecordExamples.GetAllocationLimit(length);
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "another file", "wrong sum", "no record inside"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "another file", "wrong sum", "no record inside"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("small", StateDirectory.QuorumFile.Encode(1, Records.Small));
-        yield return new Seed("wide", StateDirectory.QuorumFile.Encode(8, Records.Wide));
+        yield return new SeedInput("small", StateDirectory.QuorumFileFormat.Encode(1, QuorumRecordExamples.Small));
+        yield return new SeedInput("wide", StateDirectory.QuorumFileFormat.Encode(8, QuorumRecordExamples.Wide));
     }
 
-    public override void Repair(Span<byte> input) => Records.FixChecksum(input);
+    public override void RepairMutatedInput(Span<byte> input) => QuorumRecordExamples.FixChecksum(input);
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        if (StateDirectory.QuorumFile.TryDecode(input, out var generation, out var record))
-            return Records.RoundTrips(record) ? 0 : throw new PropertyViolationException($"a quorum record of generation {generation} was accepted but does not round-trip");
+        if (StateDirectory.QuorumFileFormat.TryDecode(input, out var generation, out var record))
+            return QuorumRecordExamples.RoundTrips(record) ? 0 : throw new PropertyViolationException($"a quorum record of generation {generation} was accepted but does not round-trip");
         if (input.Length < 48) return 1;
         if (!input.StartsWith("MBRQUOR1"u8)) return 2;
         Span<byte> sum = stackalloc byte[SHA256.HashSizeInBytes];
@@ -95,30 +95,30 @@ internal sealed class QuorumFileTarget : Target
 }
 
 /// <summary>Fuzzes the quorum record without its file envelope, as quorum reports carry it.</summary>
-internal sealed class QuorumRecordTarget : Target
+internal sealed class QuorumRecordTarget : FuzzTarget
 {
     public override string Name => "quorum/record";
 
-    public override long AllocationMax(int length) => Records.AllocationMax(length);
+    public override long GetAllocationLimit(int length) => QuorumRecordExamples.GetAllocationLimit(length);
 
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return new Seed("empty", QuorumRecord.Empty.Encode());
-        yield return new Seed("small", Records.Small.Encode());
-        yield return new Seed("wide", Records.Wide.Encode());
+        yield return new SeedInput("empty", QuorumRecord.Empty.Encode());
+        yield return new SeedInput("small", QuorumRecordExamples.Small.Encode());
+        yield return new SeedInput("wide", QuorumRecordExamples.Wide.Encode());
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (QuorumRecord.Decode(input) is not { } record) return 1;
-        return Records.RoundTrips(record) ? 0 : throw new PropertyViolationException("a quorum record was accepted but does not round-trip");
+        return QuorumRecordExamples.RoundTrips(record) ? 0 : throw new PropertyViolationException("a quorum record was accepted but does not round-trip");
     }
 }
 
 /// <summary>Fuzzes the cluster key file.</summary>
-internal sealed class KeyFileTarget : Target
+internal sealed class KeyFileTarget : FuzzTarget
 {
     private static readonly string[] ErrorPrefixes =
     [
@@ -127,17 +127,17 @@ internal sealed class KeyFileTarget : Target
 
     public override string Name => "files/keys";
 
-    public override IReadOnlyList<string> Outcomes { get; } =
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
         ["keys", "words", "key id", "state", "no secret", "id twice", "secret twice", "not one active", "secret that nobody drew"];
 
     public override bool IsText => true;
 
     // Each error allocates a message for the operator. At most 100 errors are kept (ConfigurationErrorList.Max).
-    public override long AllocationMax(int length) => (4L * length) + (100 * 1024);
+    public override long GetAllocationLimit(int length) => (4L * length) + (100 * 1024);
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }.Select(word => System.Text.Encoding.ASCII.GetBytes(word))];
 
-    public override IEnumerable<Seed> Seeds()
+    public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         var (first, second) = (Secret(1), Secret(2));
         yield return TextSeed("one", $"1 active {first}\n");
@@ -161,7 +161,7 @@ internal sealed class KeyFileTarget : Target
     {
         var errors = new ConfigurationErrorList("cluster.key");
         var keys = KeyFile.Parse("cluster.key", input, errors);
-        if (errors.IsEmpty) return keys.Count(key => key.Active) == 1 ? 0 : throw new PropertyViolationException("a key file was accepted without exactly one active key");
+        if (errors.HasNoErrors) return keys.Count(key => key.Active) == 1 ? 0 : throw new PropertyViolationException("a key file was accepted without exactly one active key");
         if (keys.Count != 0) throw new PropertyViolationException("the parser returned both keys and errors");
         var text = errors.Errors[0].Text;
         if (text.Contains("is not random", StringComparison.Ordinal)) return 8;
@@ -170,5 +170,5 @@ internal sealed class KeyFileTarget : Target
 
     private static string Secret(byte start) => Convert.ToBase64String(SHA256.HashData([start]));
 
-    private static Seed TextSeed(string name, string text) => new(name, System.Text.Encoding.UTF8.GetBytes(text));
+    private static SeedInput TextSeed(string name, string text) => new(name, System.Text.Encoding.UTF8.GetBytes(text));
 }

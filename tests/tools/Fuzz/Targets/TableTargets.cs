@@ -5,32 +5,32 @@ using Membership.Quorum;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Base class for fuzzing the input of a replicated table. The first byte selects the protocol version.</summary>
-internal abstract class TableTarget : Target
+internal abstract class ReplicatedTableTarget : FuzzTarget
 {
-    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
 
     // Each execution builds its own tables, and every operation creates a new snapshot of the state.
-    public override long AllocationMax(int length) => (20_000L * length) + (512 * 1024);
+    public override long GetAllocationLimit(int length) => (20_000L * length) + (512 * 1024);
 
-    public override int LengthMax => 2048;
+    public override int MaxInputBytes => 2048;
 
-    public override int RateMin => 0;
+    public override int MinExecutionsPerSecond => 0;
 
-    public override int Weight => 2;
+    public override int CampaignWeight => 2;
 
     /// <summary>The protocol versions for which seed inputs are generated.</summary>
-    protected static IEnumerable<uint> Versions => [0, ProtocolVersions.V3];
+    protected static IEnumerable<uint> ProtocolVersionsToSeed => [0, ProtocolVersions.V3];
 
-    public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && Read(input[0], input[1..]) ? 0 : 1;
+    public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && TryFeedTable(input[0], input[1..]) ? 0 : 1;
 
     protected static uint SelectProtocolVersion(byte selector) => selector % 128u % (ProtocolVersions.Newest + 1);
 
     /// <summary>Passes the bytes to the table. Returns false if the product rejects them.</summary>
-    protected abstract bool Read(byte selector, ReadOnlySpan<byte> bytes);
+    protected abstract bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes);
 }
 
 /// <summary>Base class for fuzzing a sequence of operations from nodes 1 and 2. Each operation is preceded by a sender byte and a length byte.</summary>
-internal abstract class OperationTarget : TableTarget
+internal abstract class TableOperationTarget : ReplicatedTableTarget
 {
     private const int OperationsMax = 40;
 
@@ -39,12 +39,12 @@ internal abstract class OperationTarget : TableTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens => [.. Examples.Select(AddHeader)];
 
-    public override IEnumerable<Seed> Seeds() =>
-        from protocolVersion in Versions
+    public override IEnumerable<SeedInput> CreateSeedInputs() =>
+        from protocolVersion in ProtocolVersionsToSeed
         from count in new[] { 2, 8, Examples.Count() }
-        select new Seed($"version-{protocolVersion}-first-{count}", [(byte)protocolVersion, .. Examples.Take(count).SelectMany(AddHeader)]);
+        select new SeedInput($"version-{protocolVersion}-first-{count}", [(byte)protocolVersion, .. Examples.Take(count).SelectMany(AddHeader)]);
 
-    protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
+    protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
         List<(NodeId Sender, byte[] Bytes)> operations = [];
         while (operations.Count < OperationsMax && bytes is [var sender, var length, .. var rest])

@@ -10,25 +10,25 @@ namespace Membership.Simulation.Soak;
 /// <summary>The configuration and faults of one soak run, chosen at random from the ranges in docs/operating/configuration.md.</summary>
 /// <remarks>One value in five is the lower or upper limit of its range. The others are distributed on a logarithmic scale.</remarks>
 internal sealed record SoakSettings(
-    ulong Seed, TimeSpan Duration, WorldOptions World, NetworkOptions Network, IReadOnlyList<LastingFault> Faults)
+    ulong Seed, TimeSpan Duration, SimulatedClusterOptions World, NetworkOptions Network, IReadOnlyList<PersistentFault> Faults)
 {
     /// <summary>The name of an ordinary resource that never fails by itself.</summary>
-    public const string Address = "address";
+    public const string OrdinaryResourceName = "address";
 
     /// <summary>The name of an exclusive resource that never fails by itself.</summary>
-    public const string Database = "database";
+    public const string ExclusiveResourceName = "database";
 
     /// <summary>The name of the resource that fails on every node.</summary>
-    public const string Broken = "broken";
+    public const string AlwaysFailingResourceName = "broken";
 
     /// <summary>The name of a resource that may fail on some nodes and has a health check (probe).</summary>
-    public const string FailsOnSomeNodes = "picky";
+    public const string PartlyFailingResourceName = "picky";
 
     /// <summary>The name of an exclusive resource whose stop may fail.</summary>
-    public const string Mount = "mount";
+    public const string StopFailingResourceName = "mount";
 
-    /// <summary>The name of the probe of <see cref="FailsOnSomeNodes"/>.</summary>
-    public const string Probe = "ping";
+    /// <summary>The name of the probe of <see cref="PartlyFailingResourceName"/>.</summary>
+    public const string ProbeName = "ping";
 
     private const int KiB = 1024;
     private const int MiB = 1024 * KiB;
@@ -42,7 +42,7 @@ internal sealed record SoakSettings(
         Quorum is { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
 
     /// <summary>A generous upper bound for one view change, in nanoseconds.</summary>
-    public long ViewChangeTimeMax => (long)((3 * (World.Token + World.Consensus)) + TimeSpan.FromSeconds(5)).TotalNanoseconds;
+    public long ViewChangeTimeMax => (long)((3 * (World.TokenTimeout + World.ConsensusTimeout)) + TimeSpan.FromSeconds(5)).TotalNanoseconds;
 
     /// <param name="seed">The seed that, together with the other arguments, determines all settings.</param>
     /// <param name="duration">The virtual time for which the run has faults.</param>
@@ -50,33 +50,33 @@ internal sealed record SoakSettings(
     public static SoakSettings Generate(ulong seed, TimeSpan duration, long budget)
     {
         var random = new SeededRandom(seed).Fork(40);
-        var world = WithRing(GenerateSizeAndTiming(random.Fork(1), budget / duration.TotalSeconds), random.Fork(2));
-        world = world with { Quorum = GenerateQuorumOptions(world, random.Fork(3)), Power = GenerateFencing(world, random.Fork(4)) };
+        var world = WithRandomRingOptions(GenerateSizeAndTiming(random.Fork(1), budget / duration.TotalSeconds), random.Fork(2));
+        world = world with { Quorum = GenerateQuorumOptions(world, random.Fork(3)), Fencing = GenerateFencing(world, random.Fork(4)) };
         world = world with { Resources = GenerateResources(world, random.Fork(5)) };
-        var hop = (long)random.LogBetween(50_000, Math.Clamp(world.LinkDown.TotalNanoseconds / (8 * world.Nodes), 50_000, 10_000_000));
+        var hop = (long)random.NextLogUniform(50_000, Math.Clamp(world.LinkDownTimeout.TotalNanoseconds / (8 * world.NodeCount), 50_000, 10_000_000));
         var network = new NetworkOptions
         {
             Latency = hop,
             Jitter = random.Chance(0.5) ? 0 : hop / 2,
-            PathBytes = random.Chance(0.5) ? 1472 : 65_000,
+            PathMtuBytes = random.Chance(0.5) ? 1472 : 65_000,
         };
-        return new SoakSettings(seed, duration, world, network, LastingFault.Generate(world, duration, budget, random.Fork(6)));
+        return new SoakSettings(seed, duration, world, network, PersistentFault.Generate(world, duration, budget, random.Fork(6)));
     }
 
     /// <inheritdoc/>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{World.Nodes} nodes, {World.Links} links, token {World.Token.TotalMilliseconds} ms, " +
-        $"consensus {World.Consensus.TotalMilliseconds} ms, link_down {World.LinkDown.TotalMilliseconds} ms, {Quorum.Mode}, " +
-        $"witness {Quorum.Witness}, off_within {World.Power?.PowerOffTimeout.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
+        $"{World.NodeCount} nodes, {World.LinkCount} links, token {World.TokenTimeout.TotalMilliseconds} ms, " +
+        $"consensus {World.ConsensusTimeout.TotalMilliseconds} ms, link_down {World.LinkDownTimeout.TotalMilliseconds} ms, {Quorum.Mode}, " +
+        $"witness {Quorum.Witness}, off_within {World.Fencing?.PowerOffTimeout.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
 
     /// <summary>
     /// Chooses the cluster size and timing. The idle token and the heartbeats dominate the cost, so links, then nodes, then speed are reduced until the run fits its budget.
     /// </summary>
-    private static WorldOptions GenerateSizeAndTiming(SeededRandom random, double eventsPerSecond)
+    private static SimulatedClusterOptions GenerateSizeAndTiming(SeededRandom random, double eventsPerSecond)
     {
-        var nodes = random.Chance(0.6) ? (int)random.Between(2, 5) : (int)PickInRange(random, 1, NodeTable.Max);
-        var links = (int)PickInRange(random, 1, LinkId.Max);
+        var nodes = random.Chance(0.6) ? (int)random.Between(2, 5) : (int)PickInRange(random, 1, NodeTable.NodesMax);
+        var links = (int)PickInRange(random, 1, LinkId.LinksPerNodeMax);
         var token = (double)PickInRange(random, 50, TokenMaxMs);
         var linkDown = random.Chance(0.5) ? 0.6 * token : PickInRange(random, 30, 0.75 * token);
         var consensus = random.Chance(0.5) ? 0 : PickInRange(random, 1.2 * token, 2 * TokenMaxMs);
@@ -91,13 +91,13 @@ internal sealed record SoakSettings(
 
         linkDown = Math.Floor(linkDown);
         token = Math.Max(token, Math.Ceiling(linkDown / 0.75));
-        return new WorldOptions
+        return new SimulatedClusterOptions
         {
-            Nodes = nodes,
-            Links = links,
-            Token = TimeSpan.FromMilliseconds(token),
-            Consensus = TimeSpan.FromMilliseconds(Math.Max(consensus, Math.Ceiling(1.2 * token))),
-            LinkDown = TimeSpan.FromMilliseconds(linkDown),
+            NodeCount = nodes,
+            LinkCount = links,
+            TokenTimeout = TimeSpan.FromMilliseconds(token),
+            ConsensusTimeout = TimeSpan.FromMilliseconds(Math.Max(consensus, Math.Ceiling(1.2 * token))),
+            LinkDownTimeout = TimeSpan.FromMilliseconds(linkDown),
         };
     }
 
@@ -107,7 +107,7 @@ internal sealed record SoakSettings(
     private static double EventsPerSecond(int nodes, int links, double linkDownMs) =>
         (nodes * ((14.0 * links) + 8) * 1000 / linkDownMs) + (links * nodes * Math.Max(0, nodes - 3)) + (links * nodes * 10);
 
-    private static WorldOptions WithRing(WorldOptions world, SeededRandom random)
+    private static SimulatedClusterOptions WithRandomRingOptions(SimulatedClusterOptions world, SeededRandom random)
     {
         var message = (int)PickInRange(random, KiB, 16 * MiB);
         var window = (int)PickInRange(random, 16 * KiB, 16 * MiB);
@@ -115,16 +115,16 @@ internal sealed record SoakSettings(
         return world with
         {
             Policy = (LinkPolicy)random.Next(3),
-            LinkPriorities = random.Chance(0.5) ? [] : [.. Enumerable.Range(0, world.Links).Select(_ => random.Next(256))],
+            LinkPriorities = random.Chance(0.5) ? [] : [.. Enumerable.Range(0, world.LinkCount).Select(_ => random.Next(256))],
             DatagramBytesMax = (int)PickInRange(random, 1232, 65_000),
             MessageBytesMax = message,
             QueueBytesMax = (int)PickInRange(random, Math.Max(message, 64 * KiB), 256 * MiB),
             WindowBytes = window,
-            VisitBytes = visit,
+            BytesPerTokenVisit = visit,
             PostTokenBytes = random.Chance(0.5) ? 0 : (int)PickInRange(random, 1, visit),
             WindowFrames = (int)BitOperations.RoundUpToPowerOf2((uint)PickInRange(random, Math.Max(1024, (visit / 256) + 2), 1 << 20)),
-            ShufflesTies = random.Chance(0.3),
-            Keepers = new KeeperDelays
+            ShufflesSimultaneousEvents = random.Chance(0.3),
+            KeeperTiming = new KeeperDelays
             {
                 MaxResponseTime = 400_000_000,
                 MaxStartTime = PickInRange(random, 10e6, 2e9),
@@ -133,20 +133,20 @@ internal sealed record SoakSettings(
         };
     }
 
-    private static QuorumOptions GenerateQuorumOptions(WorldOptions world, SeededRandom random)
+    private static QuorumOptions GenerateQuorumOptions(SimulatedClusterOptions world, SeededRandom random)
     {
         var waitsForAll = random.Chance(0.3);
         var plain = new QuorumOptions
         {
             Self = new NodeId(1),
-            Voters = [.. Enumerable.Range(1, world.Nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))],
+            Voters = [.. Enumerable.Range(1, world.NodeCount).Select(static id => new Voter(new NodeId((ushort)id), 1))],
             WaitForAll = waitsForAll,
-            StartWait = waitsForAll || random.Chance(0.5) ? TimeSpan.Zero : PickDuration(random, 1000, 3_600_000),
+            WaitForAllTimeout = waitsForAll || random.Chance(0.5) ? TimeSpan.Zero : PickDuration(random, 1000, 3_600_000),
         };
-        if (world.Nodes == 2)
+        if (world.NodeCount == 2)
         {
             // The simulated witness has the lease and the settle time of the lan profile.
-            return world.Token + world.Consensus <= plain.Lease && random.Chance(0.6)
+            return world.TokenTimeout + world.ConsensusTimeout <= plain.LeaseDuration && random.Chance(0.6)
                 ? plain with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" }
                 : plain with { Mode = QuorumMode.TwoNode };
         }
@@ -164,43 +164,43 @@ internal sealed record SoakSettings(
         Voter WithRandomVotes(Voter voter) => voter with { Votes = (ulong)PickInRange(random, 1, 1e6) - (voter.Node.Value == 1 ? 0UL : 1) };
     }
 
-    private static VirtualFencingOptions? GenerateFencing(WorldOptions world, SeededRandom random)
+    private static VirtualFencingOptions? GenerateFencing(SimulatedClusterOptions world, SeededRandom random)
     {
-        if (world.Nodes == 1 || random.Chance(0.3)) return null;
+        if (world.NodeCount == 1 || random.Chance(0.3)) return null;
         var offWithin = PickDuration(random, 1000, 600_000);
         var watchdog = random.Chance(0.3) ? PickInRange(random, 5e9, 300e9) : 0;
         return new VirtualFencingOptions
         {
-            Supplies = [.. Enumerable.Range(0, world.Nodes).Select(_ => (int)random.Between(1, 2))],
+            PowerSupplyCounts = [.. Enumerable.Range(0, world.NodeCount).Select(_ => (int)random.Between(1, 2))],
             StatusAfterPowerLoss = (PowerAnswer)random.Next(3),
             PowerOffTimeout = offWithin,
-            Delay = (offWithin + world.Token + world.Consensus - world.LinkDown) * random.LogBetween(1, 3),   // at least the minimum
-            MaxSwitchTime = (long)(offWithin.TotalNanoseconds * random.LogBetween(0.01, 0.4)),
+            TwoNodeFencingDelay = (offWithin + world.TokenTimeout + world.ConsensusTimeout - world.LinkDownTimeout) * random.NextLogUniform(1, 3),   // at least the minimum
+            MaxSwitchTime = (long)(offWithin.TotalNanoseconds * random.NextLogUniform(0.01, 0.4)),
             FalseSuccessRate = 0,
-            WatchdogTimeouts = [.. Enumerable.Repeat(watchdog, world.Nodes)],
+            WatchdogTimeouts = [.. Enumerable.Repeat(watchdog, world.NodeCount)],
             MaxBootTime = PickInRange(random, 1e9, 300e9),
             HungStopRate = 0,
         };
     }
 
-    private static ResourceSpec[] GenerateResources(WorldOptions world, SeededRandom random)
+    private static ResourceSpec[] GenerateResources(SimulatedClusterOptions world, SeededRandom random)
     {
         var servesBoth = world.Quorum is { Mode: QuorumMode.TwoNode };   // in two-node mode, each resource is either exclusive or served by both partitions
         return
         [
-            Spec(Address, "ip"),
-            Spec("web", "process") with { With = Address },
-            Spec(Database, "process", isExclusive: true),
-            Spec(Broken, random.Chance(0.3) ? "ip" : "process"),
-            Spec(FailsOnSomeNodes, "process") with { Probes = [Probe] },
-            Spec(Mount, "script", isExclusive: true) with { FencesOnStopFailure = random.Chance(0.8) },
+            Spec(OrdinaryResourceName, "ip"),
+            Spec("web", "process") with { With = OrdinaryResourceName },
+            Spec(ExclusiveResourceName, "process", isExclusive: true),
+            Spec(AlwaysFailingResourceName, random.Chance(0.3) ? "ip" : "process"),
+            Spec(PartlyFailingResourceName, "process") with { Probes = [ProbeName] },
+            Spec(StopFailingResourceName, "script", isExclusive: true) with { FencesOnStopFailure = random.Chance(0.8) },
         ];
 
         ResourceSpec Spec(string name, string type, bool isExclusive = false) => new(name, type, "{}")
         {
             Exclusive = isExclusive,
             ServesBothSides = servesBoth && !isExclusive,
-            Prefer = [new NodeId((ushort)random.Between(1, world.Nodes))],
+            Prefer = [new NodeId((ushort)random.Between(1, world.NodeCount))],
             Failback = (Failback)random.Next(3),
             FailbackAfter = PickDuration(random, 1000, 86_400_000),
             Restarts = random.Chance(0.7) ? random.Next(4) : (int)PickInRange(random, 1, 1000),
@@ -212,5 +212,5 @@ internal sealed record SoakSettings(
         TimeSpan.FromMilliseconds(PickInRange(random, minMs, maxMs));
 
     private static long PickInRange(SeededRandom random, double min, double max) =>
-        (long)(random.Next(10) switch { 0 => min, 1 => max, _ => Math.Clamp(Math.Round(random.LogBetween(min, max)), min, max) });
+        (long)(random.Next(10) switch { 0 => min, 1 => max, _ => Math.Clamp(Math.Round(random.NextLogUniform(min, max)), min, max) });
 }

@@ -11,7 +11,7 @@ namespace Membership.Simulation.Soak;
 public sealed class SoakTests(ITestOutputHelper output)
 {
     private const long Second = 1_000_000_000;
-    private const long Budget = 400_000;
+    private const long EventBudget = 400_000;
 
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
@@ -21,25 +21,25 @@ public sealed class SoakTests(ITestOutputHelper output)
     [InlineData(3)]
     public void Hour_with_persistent_faults_violates_no_invariant(ulong seed)
     {
-        var run = new SoakRun(SoakSettings.Generate(seed, Hour, Budget), output.WriteLine);
+        var run = new SoakRun(SoakSettings.Generate(seed, Hour, EventBudget), output.WriteLine);
 
         Assert.Empty(run.Run());
-        Assert.True(run.Segments > 0, "the history was never truncated");
+        Assert.True(run.CheckedHistorySegmentCount > 0, "the history was never truncated");
     }
 
     [Fact]
     public void Resource_that_fails_on_all_nodes_is_retried_for_an_hour_while_the_others_keep_running()
     {
-        var run = new SoakRun(ThreeNodes(), output.WriteLine);
+        var run = new SoakRun(CreateThreeNodeSettings(), output.WriteLine);
 
         Assert.Empty(run.Run());
-        Assert.InRange(run.Retries, 45, 60);   // enough retries to detect an overflow of the backoff in round 39
+        Assert.InRange(run.ResourceRetryCount, 45, 60);   // enough retries to detect an overflow of the backoff in round 39
     }
 
     [Fact]
     public void Resources_fail_over_although_the_state_exchange_is_larger_than_message_max()
     {
-        var settings = ThreeNodes(new LastingFault(LastingFaultKind.NodeDown, 400 * Second, 0, 0));
+        var settings = CreateThreeNodeSettings(new PersistentFault(PersistentFaultKind.NodeDown, 400 * Second, 0, 0));
 
         Assert.Empty(new SoakRun(settings with { World = settings.World with { MessageBytesMax = 1024 } }, output.WriteLine).Run());
     }
@@ -47,8 +47,8 @@ public sealed class SoakTests(ITestOutputHelper output)
     [Fact]
     public void Hung_disk_causes_no_unbounded_memory_growth()
     {
-        var settings = ThreeNodes(new LastingFault(LastingFaultKind.FailingDisk, 200 * Second, 0, 0),
-            new(LastingFaultKind.NodeDown, 250 * Second, 2, 0));
+        var settings = CreateThreeNodeSettings(new PersistentFault(PersistentFaultKind.FailingDisk, 200 * Second, 0, 0),
+            new(PersistentFaultKind.NodeDown, 250 * Second, 2, 0));
 
         Assert.Empty(new SoakRun(settings, output.WriteLine).Run());
     }
@@ -58,21 +58,21 @@ public sealed class SoakTests(ITestOutputHelper output)
     {
         var worlds = Enumerable.Range(1, 500).Select(seed => SoakSettings.Generate((ulong)seed, Hour, long.MaxValue).World).ToList();
 
-        Assert.Equal((1, NodeTable.Max), GetMinAndMax(static world => world.Nodes));
-        Assert.Equal((1, LinkId.Max), GetMinAndMax(static world => world.Links));
-        Assert.Equal((50, 60_000), GetMinAndMax(static world => world.Token.TotalMilliseconds));
-        Assert.Equal((60, 120_000), GetMinAndMax(static world => world.Consensus.TotalMilliseconds));
-        Assert.Equal((30, 45_000), GetMinAndMax(static world => world.LinkDown.TotalMilliseconds));
+        Assert.Equal((1, NodeTable.NodesMax), GetMinAndMax(static world => world.NodeCount));
+        Assert.Equal((1, LinkId.LinksPerNodeMax), GetMinAndMax(static world => world.LinkCount));
+        Assert.Equal((50, 60_000), GetMinAndMax(static world => world.TokenTimeout.TotalMilliseconds));
+        Assert.Equal((60, 120_000), GetMinAndMax(static world => world.ConsensusTimeout.TotalMilliseconds));
+        Assert.Equal((30, 45_000), GetMinAndMax(static world => world.LinkDownTimeout.TotalMilliseconds));
         Assert.Equal((0, 1000), GetMinAndMax(static world => world.Resources[0].Restarts));
-        Assert.Equal((1, 600), GetMinAndMax(static world => world.Power?.PowerOffTimeout.TotalSeconds ?? 10));
+        Assert.Equal((1, 600), GetMinAndMax(static world => world.Fencing?.PowerOffTimeout.TotalSeconds ?? 10));
 
-        (double, double) GetMinAndMax(Func<WorldOptions, double> value) => (worlds.Min(value), worlds.Max(value));
+        (double, double) GetMinAndMax(Func<SimulatedClusterOptions, double> value) => (worlds.Min(value), worlds.Max(value));
     }
 
     [Fact]
     public void Growth_monitor_detects_and_names_a_leaking_collection()
     {
-        var (monitor, leaky) = (new GrowthMonitor(), new Leaky());
+        var (monitor, leaky) = (new CollectionLeakDetector(), new LeakingObject());
 
         var found = Assert.Throws<InvariantViolationException>(() =>
         {
@@ -83,34 +83,34 @@ public sealed class SoakTests(ITestOutputHelper output)
             }
         });
 
-        Assert.Contains(nameof(Leaky.Items), found.Message, StringComparison.Ordinal);
+        Assert.Contains(nameof(LeakingObject.Items), found.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Creates settings for one hour on three nodes with the wan timing profile, a resource that fails on every node, and the given faults.</summary>
-    private static SoakSettings ThreeNodes(params LastingFault[] faults)
+    private static SoakSettings CreateThreeNodeSettings(params PersistentFault[] faults)
     {
         NodeId[] nodes = [new(1), new(2), new(3)];
-        var world = new WorldOptions
+        var world = new SimulatedClusterOptions
         {
-            Nodes = nodes.Length,
-            Token = TimeSpan.FromSeconds(5),
-            Consensus = TimeSpan.FromSeconds(6),
-            LinkDown = TimeSpan.FromSeconds(3),
+            NodeCount = nodes.Length,
+            TokenTimeout = TimeSpan.FromSeconds(5),
+            ConsensusTimeout = TimeSpan.FromSeconds(6),
+            LinkDownTimeout = TimeSpan.FromSeconds(3),
             Quorum = new QuorumOptions { Self = nodes[0], Voters = [.. nodes.Select(static node => new Voter(node, 1))] },
-            Keepers = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 10, MaxStopTime = Second / 10 },
+            KeeperTiming = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 10, MaxStopTime = Second / 10 },
             Resources =
             [
-                new(SoakSettings.Address, "ip", "{}") { Prefer = nodes },
-                new(SoakSettings.Database, "process", "{}") { Exclusive = true, Prefer = [nodes[2]] },
-                new(SoakSettings.Broken, "process", "{}") { Restarts = 1, Prefer = [nodes[2], nodes[1], nodes[0]] },
+                new(SoakSettings.OrdinaryResourceName, "ip", "{}") { Prefer = nodes },
+                new(SoakSettings.ExclusiveResourceName, "process", "{}") { Exclusive = true, Prefer = [nodes[2]] },
+                new(SoakSettings.AlwaysFailingResourceName, "process", "{}") { Restarts = 1, Prefer = [nodes[2], nodes[1], nodes[0]] },
                 .. Enumerable.Range(0, 8).Select(static number => new ResourceSpec($"worker-{number}", "process", "{}")),
             ],
         };
         return new SoakSettings(1, Hour, world, new NetworkOptions(),
-            [new(LastingFaultKind.FailsEverywhere, 300 * Second, 0, Second), .. faults]);
+            [new(PersistentFaultKind.FailsEverywhere, 300 * Second, 0, Second), .. faults]);
     }
 
-    private sealed class Leaky
+    private sealed class LeakingObject
     {
         public List<int> Items { get; } = [];
     }

@@ -51,8 +51,8 @@ internal sealed partial class LockTable
     {
         while (!reader.HasFailed && !reader.IsComplete)
         {
-            if (reader.Text() is { Length: > 0 } name) _queues.Add(_read = new LockQueue(name) { Value = reader.Blob().ToArray(), IsInDoubt = reader.Flag() });
-            if (_read is null) reader.Fail();
+            if (reader.ReadString() is { Length: > 0 } name) _queues.Add(_read = new LockQueue(name) { Value = reader.ReadBlob().ToArray(), IsInDoubt = reader.ReadBoolean() });
+            if (_read is null) reader.MarkFailed();
             else ReadEntry(ref reader, _read);
         }
     }
@@ -71,11 +71,11 @@ internal sealed partial class LockTable
         foreach (var entry in queue.Holders.All.Where(static entry => entry.Wanted is null).Concat(queue.Converting).Concat(queue.Waiting.All))
         {
             var writer = new StateWriter();
-            writer.Text(isFirst ? queue.Name : "");
+            writer.WriteString(isFirst ? queue.Name : "");
             if (isFirst)
             {
-                writer.Blob(queue.Value);
-                writer.Flag(queue.IsInDoubt);
+                writer.WriteBlob(queue.Value);
+                writer.WriteBoolean(queue.IsInDoubt);
             }
 
             isFirst = false;
@@ -87,31 +87,31 @@ internal sealed partial class LockTable
     private static void WriteEntry(StateWriter writer, LockEntry entry)
     {
         LockOperation.WriteSession(writer, entry.Owner.Id);
-        writer.Flag(entry.Owner.IsRevoked);
-        writer.UInt64(entry.Request);
-        writer.UInt64(entry.FirstOfWork);
-        writer.UInt64(entry.Token);
-        writer.Byte((byte)(entry.Held is { } held ? held + 1 : 0));
-        writer.Byte((byte)(entry.Wanted is { } wanted ? wanted + 1 : 0));
-        writer.UInt16(entry.Slots);
-        writer.Flag(entry.Keeps);
-        writer.Flag(entry.IsTrying);
+        writer.WriteBoolean(entry.Owner.IsRevoked);
+        writer.WriteUInt64(entry.Request);
+        writer.WriteUInt64(entry.FirstOfWork);
+        writer.WriteUInt64(entry.Token);
+        writer.WriteByte((byte)(entry.Held is { } held ? held + 1 : 0));
+        writer.WriteByte((byte)(entry.Wanted is { } wanted ? wanted + 1 : 0));
+        writer.WriteUInt16(entry.Slots);
+        writer.WriteBoolean(entry.Keeps);
+        writer.WriteBoolean(entry.IsTrying);
     }
 
     private void ReadEntry(ref StateReader reader, LockQueue queue)
     {
         var session = LockOperation.ReadSession(ref reader);
         if (!_owners.TryGetValue(session, out var owner)) _owners[session] = owner = new LockOwner(session);
-        owner.IsRevoked = reader.Flag();
-        var entry = new LockEntry(queue, owner, reader.UInt64())
+        owner.IsRevoked = reader.ReadBoolean();
+        var entry = new LockEntry(queue, owner, reader.ReadUInt64())
         {
-            FirstOfWork = reader.UInt64(),
-            Token = reader.UInt64(),
+            FirstOfWork = reader.ReadUInt64(),
+            Token = reader.ReadUInt64(),
             Held = Mode(ref reader),
             Wanted = Mode(ref reader),
-            Slots = reader.UInt16(),
-            Keeps = reader.Flag(),
-            IsTrying = reader.Flag(),
+            Slots = reader.ReadUInt16(),
+            Keeps = reader.ReadBoolean(),
+            IsTrying = reader.ReadBoolean(),
         };
         Add(entry);
         if (entry is { Held: not null, Wanted: not null }) queue.Convert(entry);
@@ -120,14 +120,14 @@ internal sealed partial class LockTable
 
     private static LockMode? Mode(ref StateReader reader)
     {
-        var mode = reader.Byte();
-        if (mode > (byte)LockMode.Exclusive + 1) reader.Fail();
+        var mode = reader.ReadByte();
+        if (mode > (byte)LockMode.Exclusive + 1) reader.MarkFailed();
         return mode == 0 ? null : (LockMode)(mode - 1);
     }
 
     private bool IsFilled(StateWriter writer, int bytes)
     {
-        while (writer.Length < bytes && _written.TryDequeue(out var entry)) writer.Raw(entry);
+        while (writer.Length < bytes && _written.TryDequeue(out var entry)) writer.WriteRawBytes(entry);
         return writer.Length >= bytes;
     }
 

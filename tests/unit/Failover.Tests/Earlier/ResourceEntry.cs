@@ -71,24 +71,24 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public void Write(StateWriter writer)
     {
         SpecText.Write(writer, Spec);
-        writer.Flag(IsRemoved);
-        writer.Byte((byte)Phase);
-        writer.Node(Owner ?? default);
-        writer.UInt64(Hold);
-        writer.Text(StartedAs);
-        writer.Text(Why);
-        writer.Node(LostWith ?? default);
-        writer.Flag(IsStopped);
-        writer.Flag(IsHeld);
-        writer.Node(MovedTo ?? default);
-        writer.Flag(IsFailbackDue);
-        writer.UInt16((ushort)Failures.Count);
+        writer.WriteBoolean(IsRemoved);
+        writer.WriteByte((byte)Phase);
+        writer.WriteNodeId(Owner ?? default);
+        writer.WriteUInt64(Hold);
+        writer.WriteString(StartedAs);
+        writer.WriteString(Why);
+        writer.WriteNodeId(LostWith ?? default);
+        writer.WriteBoolean(IsStopped);
+        writer.WriteBoolean(IsHeld);
+        writer.WriteNodeId(MovedTo ?? default);
+        writer.WriteBoolean(IsFailbackDue);
+        writer.WriteUInt16((ushort)Failures.Count);
         foreach (var (node, failure) in Failures)
         {
-            writer.Node(node);
-            writer.UInt64(failure.Boot);
-            writer.UInt32((uint)failure.Count);
-            writer.Text(failure.Reason);
+            writer.WriteNodeId(node);
+            writer.WriteUInt64(failure.Boot);
+            writer.WriteUInt32((uint)failure.Count);
+            writer.WriteString(failure.Reason);
         }
     }
 
@@ -96,34 +96,34 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public void WriteDurable(StateWriter writer)
     {
         SpecText.Write(writer, Spec);
-        writer.Flag(IsStopped);
-        writer.Flag(IsHeld);
-        writer.Node(MovedTo ?? default);
-        writer.Node((Spec.Exclusive ? Owner ?? LostWith : null) ?? default);
+        writer.WriteBoolean(IsStopped);
+        writer.WriteBoolean(IsHeld);
+        writer.WriteNodeId(MovedTo ?? default);
+        writer.WriteNodeId((Spec.Exclusive ? Owner ?? LostWith : null) ?? default);
     }
 
     public static ResourceEntry ReadDurable(ref StateReader reader) => new(SpecText.Read(ref reader))
     {
-        IsStopped = reader.Flag(),
-        IsHeld = reader.Flag(),
+        IsStopped = reader.ReadBoolean(),
+        IsHeld = reader.ReadBoolean(),
         MovedTo = NodeOrNull(ref reader),
         LostWith = NodeOrNull(ref reader),
     };
 
     public static ResourceEntry Read(ref StateReader reader)
     {
-        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.Flag() };
-        var phase = reader.Byte();
-        if (phase > (byte)Phase.Stopping) reader.Fail();
-        (entry.Phase, entry.Owner, entry.Hold, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.UInt64(), reader.Text(), reader.Text());
+        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
+        var phase = reader.ReadByte();
+        if (phase > (byte)Phase.Stopping) reader.MarkFailed();
+        (entry.Phase, entry.Owner, entry.Hold, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
         entry.LostWith = NodeOrNull(ref reader);
-        (entry.IsStopped, entry.IsHeld) = (reader.Flag(), reader.Flag());
+        (entry.IsStopped, entry.IsHeld) = (reader.ReadBoolean(), reader.ReadBoolean());
         entry.MovedTo = NodeOrNull(ref reader);
-        entry.IsFailbackDue = reader.Flag();
-        for (var left = reader.Count(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
-            entry.Failures[reader.Node()] = new ResourceFailure(reader.UInt64(), (int)reader.UInt32(), reader.Text());
+        entry.IsFailbackDue = reader.ReadBoolean();
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
+            entry.Failures[reader.ReadNodeId()] = new ResourceFailure(reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString());
         return entry;
     }
 
-    private static NodeId? NodeOrNull(ref StateReader reader) => reader.Node() is { Value: not 0 } node ? node : null;
+    private static NodeId? NodeOrNull(ref StateReader reader) => reader.ReadNodeId() is { Value: not 0 } node ? node : null;
 }

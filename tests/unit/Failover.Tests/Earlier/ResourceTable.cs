@@ -144,18 +144,18 @@ internal sealed class ResourceTable
 
     private void Write(StateWriter writer, List<ResourceEntry> entries, Action<ResourceEntry> write)
     {
-        writer.UInt64(Digest);
-        writer.Nodes(_standby);
-        writer.Nodes(_confirmedDown);
-        writer.UInt16((ushort)entries.Count);
+        writer.WriteUInt64(Digest);
+        writer.WriteNodeIds(_standby);
+        writer.WriteNodeIds(_confirmedDown);
+        writer.WriteUInt16((ushort)entries.Count);
         entries.ForEach(write);
     }
 
     private void Read(ref StateReader reader, ReadEntry read)
     {
-        var (digest, standby, confirmedDown) = (reader.UInt64(), reader.Nodes(), reader.Nodes());
+        var (digest, standby, confirmedDown) = (reader.ReadUInt64(), reader.ReadNodeIds(), reader.ReadNodeIds());
         List<ResourceEntry> entries = [];
-        for (var left = reader.Count(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
+        for (var left = reader.ReadCount(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
         if (reader.HasFailed) return;
         Digest = digest;
         _standby.Clear();

@@ -1,0 +1,180 @@
+using System.Diagnostics;
+using Membership.Bench.Failover.Systems;
+using Membership.Namespaces;
+
+namespace Membership.Bench.Failover;
+
+/// <summary>Runs benchmark rounds on a test bed. Each round waits for a stable cluster with one owner of the virtual IP, injects a failure, measures its effect and repairs it.</summary>
+internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed bed, CancellationToken cancellationToken)
+{
+    /// <summary>The minimum duration of a fault that does not end by itself. The fault lasts longer if the failover takes longer.</summary>
+    public static readonly TimeSpan FaultDuration = TimeSpan.FromSeconds(6);
+
+    private static readonly TimeSpan TakeoverTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(90);
+
+    /// <summary>How long to keep observing after a takeover, when two machines may still respond, and after a repair, when a further disruption may follow.</summary>
+    private static readonly TimeSpan ObservationAfterTakeover = TimeSpan.FromSeconds(1), ObservationAfterRepair = TimeSpan.FromSeconds(3), AfterHeal = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a machine must be the only responder to count as the owner of the virtual IP.</summary>
+    private static readonly TimeSpan StableOwnerTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time that a daemon needs after power-on to read its configuration and hear from its peers.</summary>
+    private static readonly TimeSpan DaemonStartupTime = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>Installs the system on all machines, powers them on and waits until one of them owns the virtual IP.</summary>
+    public async Task StartAsync()
+    {
+        foreach (var machine in bed.Machines) system.WriteConfiguration(bed, machine);
+        foreach (var machine in bed.Machines) PowerOn(machine);
+        await system.PrepareAsync(bed, cancellationToken);
+        await WaitForStableOwnerAsync();
+    }
+
+    public async Task<RoundResult> MeasureOwnerPowerOffAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var at = Stopwatch.GetTimestamp();
+        owner.PowerOff();
+        await WaitForTakeoverAsync(owner, at);
+        var outcome = MeasureFailoverTime(owner, at);
+        PowerOn(owner);
+        return outcome;
+    }
+
+    public async Task<RoundResult> MeasureDaemonKillAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var at = SignalDaemon(system.GetDaemonProcesses(owner), LinuxSystemCalls.SignalKill);
+        await WaitForTakeoverAsync(owner, at);
+        await WaitUntilElapsedAsync(at, FaultDuration);
+        var outcome = MeasureFailoverTime(owner, at);
+        Restart(owner);
+        return outcome;
+    }
+
+    public async Task<RoundResult> MeasureFreezeAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var daemon = system.GetDaemonProcesses(owner);
+        var at = SignalDaemon(daemon, LinuxSystemCalls.SignalStop);
+        await WaitForTakeoverAsync(owner, at);
+        await WaitUntilElapsedAsync(at, FaultDuration);
+        SignalDaemon(daemon, LinuxSystemCalls.SignalContinue);
+        await Task.Delay(ObservationAfterRepair, cancellationToken);
+        var outcome = MeasureFailoverTime(owner, at);
+        Restart(owner);
+        return outcome;
+    }
+
+    public async Task<RoundResult> MeasurePassiveNodePowerOffAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var other = bed.Machines.Where(machine => machine != owner).MinBy(machine => machine.PoweredOnAt) ?? throw new InvalidOperationException("the test bed has only one machine");
+        var at = Stopwatch.GetTimestamp();
+        other.PowerOff();
+        await WaitUntilElapsedAsync(at, FaultDuration);
+        var outcome = MeasureDowntime(at, at);
+        PowerOn(other);
+        return outcome;
+    }
+
+    public async Task<RoundResult> MeasureManualMoveAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var at = Stopwatch.GetTimestamp();
+        system.MoveVirtualIp(bed, owner);
+        await WaitForTakeoverAsync(owner, at);
+        await FailoverTestBed.WaitUntilAsync("another machine to become the only owner of the virtual IP", TakeoverTimeout, () => bed.FindSoleOwner(StableOwnerTime) is { } next && next != owner, cancellationToken);
+        var outcome = MeasureDowntime(at, at);
+        system.ClearMoveConstraint(bed, owner);
+        if (system.GetDaemonProcesses(owner).Count == 0) Restart(owner);   // This system moves the virtual IP by stopping its daemon.
+        return outcome;
+    }
+
+    public async Task<RoundResult> MeasurePartitionHealAsync()
+    {
+        var (at, healed) = await PartitionAndHealAsync();
+        return MeasureDowntime(at, healed);
+    }
+
+    /// <summary>Measures the healing of a two-node partition. Both nodes are configured to serve during the partition, so split-brain time counts only after the cluster has settled on one owner.</summary>
+    public async Task<RoundResult> MeasureTwoNodePartitionHealAsync()
+    {
+        var (_, healed) = await PartitionAndHealAsync();
+        var settled = Stopwatch.GetTimestamp();
+        await WaitUntilElapsedAsync(settled, ObservationAfterRepair);
+        return MeasureDowntime(settled, settled) with { Time = bed.IpMonitor.GetResultsSince(healed).GetLongestDowntime(healed) };
+    }
+
+    private async Task<(long Cut, long Healed)> PartitionAndHealAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var at = Stopwatch.GetTimestamp();
+        bed.Isolate(owner);
+        await WaitForTakeoverAsync(owner, at);
+        await WaitUntilElapsedAsync(at, FaultDuration);
+        var healed = Stopwatch.GetTimestamp();
+        bed.HealPartition();
+        await WaitUntilElapsedAsync(healed, AfterHeal);
+        await WaitForStableOwnerAsync();
+        return (at, healed);
+    }
+
+    /// <summary>Waits until the cluster has formed and only one machine responds for the virtual IP. Returns that machine.</summary>
+    private async Task<EmulatedMachine> WaitForStableOwnerAsync()
+    {
+        EmulatedMachine? owner = null;
+        await FailoverTestBed.WaitUntilAsync("a stable cluster with one owner of the virtual IP", SettleTimeout, () =>
+        {
+            owner = bed.FindSoleOwner(StableOwnerTime);
+            return owner is not null && bed.Machines.All(machine => HasBeenPoweredOnFor(machine, DaemonStartupTime)) && HasBeenPoweredOnFor(owner, system.MinimumUptime)
+                && system.IsSettled(bed, owner) && bed.FindSoleOwner(StableOwnerTime) == owner;
+        }, cancellationToken, FailoverTestBed.SlowPollInterval);
+        return owner ?? throw new InvalidOperationException("the wait for an owner succeeded, but there is no owner");
+    }
+
+    private static bool HasBeenPoweredOnFor(EmulatedMachine machine, TimeSpan time) => Stopwatch.GetElapsedTime(machine.PoweredOnAt) >= time;
+
+    /// <summary>Waits until a machine other than the previous owner has responded, and then for <see cref="ObservationAfterTakeover"/>.</summary>
+    private async Task WaitForTakeoverAsync(EmulatedMachine previousOwner, long since)
+    {
+        await FailoverTestBed.WaitUntilAsync($"a ping reply from a machine other than {previousOwner.Name}", TakeoverTimeout, () => bed.IpMonitor.GetResultsSince(since).GetFailoverTime(since, previousOwner.MacAddress) is not null, cancellationToken);
+        await Task.Delay(ObservationAfterTakeover, cancellationToken);
+    }
+
+    /// <summary>Waits until <paramref name="length"/> has elapsed since the timestamp <paramref name="since"/>.</summary>
+    private Task WaitUntilElapsedAsync(long since, TimeSpan length) =>
+        length - Stopwatch.GetElapsedTime(since) is { Ticks: > 0 } rest ? Task.Delay(rest, cancellationToken) : Task.CompletedTask;
+
+    private RoundResult MeasureFailoverTime(EmulatedMachine previousOwner, long since)
+    {
+        var answers = bed.IpMonitor.GetResultsSince(since);
+        var first = answers.GetFailoverTime(since, previousOwner.MacAddress) ?? throw new InvalidOperationException("the wait for a ping reply succeeded, but no reply is recorded");
+        return new RoundResult(first, answers.GetSplitBrainTime(), answers.EndsInSplitBrain(), answers.CountLostPings());
+    }
+
+    /// <param name="at">The timestamp from which split-brain time and lost pings are counted.</param>
+    /// <param name="downtimeFrom">The timestamp from which downtime is counted.</param>
+    private RoundResult MeasureDowntime(long at, long downtimeFrom)
+    {
+        var answers = bed.IpMonitor.GetResultsSince(at);
+        return new RoundResult(answers.GetLongestDowntime(downtimeFrom), answers.GetSplitBrainTime(), answers.EndsInSplitBrain(), answers.CountLostPings());
+    }
+
+    private static long SignalDaemon(IReadOnlyList<int> daemon, int signal)
+    {
+        if (daemon.Count == 0) throw new InvalidOperationException("cannot send the signal: the daemon is not running");
+        var at = Stopwatch.GetTimestamp();
+        foreach (var process in daemon) LinuxSystemCalls.Signal(process, signal);
+        return at;
+    }
+
+    private void Restart(EmulatedMachine machine)
+    {
+        machine.PowerOff();
+        PowerOn(machine);
+    }
+
+    private void PowerOn(EmulatedMachine machine) => machine.PowerOn(system.GetBootScript(bed, machine));
+}

@@ -1,0 +1,22 @@
+using Membership.Client;
+using Membership.V1;
+
+namespace Membership.Cli.Resources;
+
+/// <summary>The target state that a command waits for a resource to reach.</summary>
+/// <param name="IsReached">Tests whether a resource is in the target state.</param>
+/// <param name="Node">The ID of the required node, or 0 if any node is acceptable.</param>
+internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReached, uint Node = 0)
+{
+    /// <summary>The resource is running on the node that the cluster chose, or is stopped if it should not run.</summary>
+    public static ResourceWaitCondition AsPlacedByCluster { get; } = new(ResourceConvergence.HasReachedTarget);
+
+    /// <summary>The resource is running on any node.</summary>
+    public static ResourceWaitCondition Running { get; } = new(static resource => resource.State is ResourceState.Running);
+
+    /// <summary>The resource is stopped on all nodes.</summary>
+    public static ResourceWaitCondition Stopped { get; } = new(static resource => resource.State is ResourceState.Stopped);
+
+    /// <summary>Creates the goal that the resource is running on the given node.</summary>
+    public static ResourceWaitCondition RunningOn(uint node) => new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
+}

@@ -1,0 +1,60 @@
+using Grpc.Core;
+
+namespace Membership.Client;
+
+/// <summary>Reads a server stream and reopens it after a lost connection. The caller's cursor determines where the new stream resumes.</summary>
+internal sealed class ReconnectingStreamReader<TResponse>(
+    string operation, MembershipClientOptions options, ReconnectPolicy reconnect, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open)
+    : IDisposable
+{
+    private readonly long _startedAt = options.TimeProvider.GetTimestamp();
+    private AsyncServerStreamingCall<TResponse>? _call;
+    private bool _isConnected;
+
+    /// <summary>Returns the daemon's next response, reconnecting if necessary.</summary>
+    public async Task<TResponse> ReadAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            MembershipException failure;
+            try
+            {
+                _call ??= open(cancellationToken);
+                if (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+                {
+                    MarkConnected();
+                    return _call.ResponseStream.Current;
+                }
+                failure = new MembershipException(MembershipReason.Unavailable, $"{operation}: the daemon ended the stream.");
+            }
+            catch (RpcException broken)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                failure = MembershipException.From(broken, operation);
+            }
+            await WaitBeforeRetryAsync(failure, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    public void Dispose() => _call?.Dispose();
+
+    private async Task WaitBeforeRetryAsync(MembershipException failure, CancellationToken cancellationToken)
+    {
+        _call?.Dispose();
+        _call = null;
+        _isConnected = false;
+        var now = options.TimeProvider.GetElapsedTime(_startedAt);
+        if (reconnect.OnFailed(now, failure.Reason) is not { } pause) throw failure;
+        options.ConnectionChanged?.Invoke(new ConnectionState(false, failure, pause));
+        await Task.Delay(pause, options.TimeProvider, cancellationToken).ConfigureAwait(false);
+    }
+
+    private void MarkConnected()
+    {
+        if (_isConnected) return;
+        _isConnected = true;
+        reconnect.OnConnected();
+        options.ConnectionChanged?.Invoke(new ConnectionState(true, null, TimeSpan.Zero));
+    }
+}

@@ -1,0 +1,23 @@
+using Membership.V1;
+
+namespace Membership.Client;
+
+/// <summary>Determines whether a resource has reached the state that the cluster wants.</summary>
+internal static class ResourceConvergence
+{
+    /// <summary>Returns whether a table includes the change at the given log position.</summary>
+    public static bool IncludesChange(ResourceTable table, ulong era, ulong place) =>
+        table.Era > era || (table.Era == era && table.Place >= place);
+
+    /// <summary>Returns whether a resource will not change further by itself: it has reached its target, is on hold, has failed or needs an operator.</summary>
+    public static bool IsSettled(ResourceStatus resource) =>
+        resource.Held || resource.NeedsOperator || resource.State is ResourceState.Failed || HasReachedTarget(resource);
+
+    /// <summary>Returns whether a resource is running on its target node, or is stopped as intended.</summary>
+    public static bool HasReachedTarget(ResourceStatus resource) => resource.State switch
+    {
+        ResourceState.Running => resource.Owner == resource.Wanted,
+        ResourceState.Stopped => resource.Wanted == 0,
+        _ => false,
+    };
+}

@@ -1,0 +1,65 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Membership.Failover;
+using Membership.Links;
+
+namespace Membership.Daemon.Configuration;
+
+/// <summary>Formats the effective settings of a resource, with node names instead of ids.</summary>
+internal static class ResourceSettingsFormatter
+{
+    /// <summary>Formats a resource as one line, using the configuration keys. Constraints and node lists appear only if set, and the type-specific settings come last.</summary>
+    public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
+    {
+        var text = new StringBuilder(resource.Type);
+        if (resource.With is { } with) Append("with", [with]);
+        Append("after", resource.After);
+        Append("apart_from", resource.ApartFrom);
+        Append("prefer", GetNodeNames(configuration, resource.Prefer));
+        Append("only", GetNodeNames(configuration, resource.Only));
+        text.Append(CultureInfo.InvariantCulture, $" failback {FormatFailback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
+        if (resource.Probes.Count > 0) text.Append(CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Escape(probe)))}]");
+        text.Append(CultureInfo.InvariantCulture, $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothSides ? " split serve-both" : "")}");
+        if (resource.FencesOnStopFailure != resource.Exclusive) text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
+        text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
+        return text.ToString();
+
+        void Append(string word, IReadOnlyList<string> values)
+        {
+            if (values.Count > 0) text.Append(CultureInfo.InvariantCulture, $" {word} {string.Join(',', values)}");
+        }
+    }
+
+    /// <summary>Returns all settings of a resource as JSON. Unset values are null or empty.</summary>
+    public static JsonObject ToJson(ClusterConfiguration configuration, ResourceSpec resource) => new()
+    {
+        ["name"] = resource.Name,
+        ["type"] = resource.Type,
+        ["settings"] = JsonNode.Parse(resource.Settings),
+        ["with"] = resource.With,
+        ["after"] = ToJsonArray(resource.After),
+        ["apart_from"] = ToJsonArray(resource.ApartFrom),
+        ["prefer"] = ToJsonArray(GetNodeNames(configuration, resource.Prefer)),
+        ["only"] = ToJsonArray(GetNodeNames(configuration, resource.Only)),
+        ["failback"] = FormatFailback(resource),
+        ["restarts"] = resource.Restarts,
+        ["stop_timeout_ms"] = resource.StopTimeout.TotalMilliseconds,
+        ["probes"] = ToJsonArray(resource.Probes),
+        ["exclusive"] = resource.Exclusive,
+        ["split"] = resource.ServesBothSides ? "serve-both" : null,
+        ["on_stop_failure"] = FormatStopFailurePolicy(resource),
+    };
+
+    private static string FormatStopFailurePolicy(ResourceSpec resource) => resource.FencesOnStopFailure ? "fence" : "block";
+
+    private static string FormatFailback(ResourceSpec resource) => resource.Failback switch
+    {
+        Membership.Failover.Failback.After => $"after {Units.Format(resource.FailbackAfter)}",
+        var word => word.ToString().ToLowerInvariant(),
+    };
+
+    private static string[] GetNodeNames(ClusterConfiguration configuration, IReadOnlyList<NodeId> nodes) => [.. nodes.Select(configuration.NameOf)];
+
+    private static JsonArray ToJsonArray(IReadOnlyList<string> words) => new([.. words.Select(word => JsonValue.Create(word))]);
+}

@@ -1,0 +1,45 @@
+using System.Runtime.InteropServices;
+using Membership.Daemon.Streams;
+
+namespace Membership.Daemon.Groups;
+
+/// <summary>The 64-byte header of one record in the group log.</summary>
+[StructLayout(LayoutKind.Sequential, Pack = 8)]
+internal struct GroupLogRecordHeader
+{
+    /// <summary>The record length, payload size and log position.</summary>
+    public RecordPrefix Prefix;
+
+    /// <summary>The time of the event, in CLOCK_MONOTONIC nanoseconds.</summary>
+    public long MonotonicTimeNs;
+
+    /// <summary>The sequence number of the Totem frame that carried the message.</summary>
+    public ulong Seq;
+
+    /// <summary>The message's number in the sending daemon's message counter.</summary>
+    public ulong SenderCounter;
+
+    /// <summary>The number that the local daemon assigned to the group.</summary>
+    public uint GroupNumber;
+
+    /// <summary>The process id of the sender.</summary>
+    public uint SenderPid;
+
+    /// <summary>The session id of the sender.</summary>
+    public uint SenderSessionId;
+
+    /// <summary>The index of the message within its frame.</summary>
+    public int IndexInFrame;
+
+    /// <summary>The number under which the message's ring and view are stored. See <see cref="GroupEventLog.FindRingContext"/>.</summary>
+    public int RingContextNumber;
+
+    /// <summary>The node id of the sender.</summary>
+    public ushort SenderNodeId;
+
+    /// <summary>True for a message, false for a membership event. A membership event's header is followed by the serialized GroupMembership fields (group.proto), except handle and group.</summary>
+    public bool IsMessage;
+
+    /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>
+    public byte DeliveryLevel;
+}

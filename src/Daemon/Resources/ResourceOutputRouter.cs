@@ -1,0 +1,171 @@
+using System.Threading.Channels;
+using Membership.Daemon.Resources.Consumers;
+using Membership.Daemon.Ring;
+using Membership.Daemon.Streams;
+using Membership.Failover;
+using Membership.KeeperContract;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Distributes the ring thread's resource output: states to the API services, and commands and the lease to the keeper. Never blocks the ring thread.</summary>
+internal sealed class ResourceOutputRouter : IDisposable
+{
+    /// <summary>The capacity of the keeper's command queue, far above the number of resources. On overflow the daemon reconnects to the keeper and resynchronizes the full state.</summary>
+    private const int CommandQueueCapacity = 4096;
+
+    private readonly LeasePage? _lease;
+    private long _leaseExpiry;       // the lease expiry; this field and the next are used only on the ring thread
+    private bool _isExtendingLease;
+    private bool _hasTakenConfirmations;
+    private bool _isLeaseFinal;
+    private bool _isKeeperResponding;
+    private long _lastKeeperMessageAt;
+    private ulong _lastAnnouncedEra;   // the era of the last announcement; used only on the ring thread
+    private Channel<KeeperCommand> _commands = CreateCommandQueue();
+
+    /// <param name="lease">The shared lease page that the keeper reads, or null if this node has no keeper.</param>
+    /// <param name="consumers">Does the keeper's job for resources that client applications serve. Null if this node cannot host them.</param>
+    /// <param name="confirmedDown">Stores confirm-down commands for the next daemon run. If null, operators must confirm again after a restart.</param>
+    public ResourceOutputRouter(LeasePage? lease, ConsumerResourceRunner? consumers = null, ConfirmedDownStore? confirmedDown = null) => (_lease, Consumers, ConfirmedDownStore) = (lease, consumers, confirmedDown);
+
+    /// <summary>The store of the nodes that operators have confirmed down.</summary>
+    public ConfirmedDownStore? ConfirmedDownStore { get; private set; }
+
+    /// <summary>Receives the commands for resources of type consumer. If null, those commands go to the keeper, which rejects them.</summary>
+    public ConsumerResourceRunner? Consumers { get; }
+
+    /// <summary>The most recent resource states.</summary>
+    public ResourceHistory StateHistory { get; } = new();
+
+    /// <summary>Runs this host's health probes through the keeper.</summary>
+    public KeeperProbeClient ProbeClient { get; } = new(TimeProvider.System);
+
+    /// <summary>Queries and operates other nodes' fence devices through the keeper.</summary>
+    public KeeperFencingClient FencingClient { get; } = new(TimeProvider.System);
+
+    /// <summary>The queue of fencing tasks that the node has issued.</summary>
+    public FenceTaskQueue FenceTasks { get; } = new();
+
+    /// <summary>Tracks the callers that are waiting for an operation to take effect.</summary>
+    public PendingChanges PendingOperations { get; } = new();
+
+    /// <summary>Whether the local keeper is responding, or null if this node has no keeper.</summary>
+    public bool? IsKeeperResponding => _lease is null ? null : Volatile.Read(ref _isKeeperResponding);
+
+    /// <summary>The version that the local keeper reported, or null if it is too old to report one or has not responded yet.</summary>
+    public string? KeeperVersion { get; private set; }
+
+    /// <summary>The conflicts with resources on this host that the keeper found in its last scan. The list is replaced, never modified.</summary>
+    public IReadOnlyList<ScanWarning> ScanWarnings { get; set; } = [];
+
+    /// <summary>The keeper's latest watchdog status, or null if it has reported none or is disconnected. The value is replaced, never modified.</summary>
+    public KeeperEvent.WatchdogStatus? WatchdogStatus { get; set; }
+
+    /// <summary>Records whether the keeper is responding, and its version.</summary>
+    public void SetKeeperStatus(bool isResponding, string? version = null)
+    {
+        KeeperVersion = version;
+        if (!isResponding) WatchdogStatus = null;
+        Volatile.Write(ref _isKeeperResponding, isResponding);
+    }
+
+    /// <summary>The time since the keeper's last message, or null if it is not connected. A scan is requested every ten seconds, so a longer silence reveals a frozen keeper.</summary>
+    public TimeSpan? TimeSinceKeeperMessage => Volatile.Read(ref _isKeeperResponding) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastKeeperMessageAt)) : null;
+
+    /// <summary>Records that a message from the keeper has just arrived.</summary>
+    public void RecordKeeperMessage() => Volatile.Write(ref _lastKeeperMessageAt, TimeProvider.System.GetTimestamp());
+
+    /// <summary>Replaces the command queue with an empty one and returns its reader. Call this for each new connection, before the ring thread learns of the connection.</summary>
+    public ChannelReader<KeeperCommand> ResetCommandQueue()
+    {
+        var next = CreateCommandQueue();
+        Interlocked.Exchange(ref _commands, next).Writer.TryComplete();
+        return next.Reader;
+    }
+
+    /// <summary>Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.</summary>
+    public void RecordLeaseRenewal(long until)
+    {
+        _leaseExpiry = until;
+        if (_isExtendingLease && !_isLeaseFinal) _lease?.WriteDeadline(until);
+    }
+
+    /// <summary>Starts passing lease renewals to the keeper. Called on the ring thread once all members know which resources the keeper and local clients hold.</summary>
+    /// <remarks>Until then, the previous daemon's lease is left to run out. A resource that the other members do not know of may be assigned to another node, so it must stop here.</remarks>
+    public void StartExtendingLease()
+    {
+        if (_isExtendingLease || _isLeaseFinal) return;
+        if (_leaseExpiry > 0) _lease?.WriteDeadline(_leaseExpiry);
+        _isExtendingLease = true;
+        Consumers?.AdoptRecoveredResources();
+    }
+
+    /// <summary>Returns the previous daemon's confirm-down entries, but only on the first call and only if its lease is still valid. Called on the ring thread.</summary>
+    public IReadOnlyList<Absence> TakeRecoveredConfirmations()
+    {
+        var isFirst = !_hasTakenConfirmations;
+        _hasTakenConfirmations = true;
+        return isFirst && _lease?.ReadDeadline() > LeasePage.MonotonicNowNs ? ConfirmedDownStore?.RecoveredConfirmations ?? [] : [];
+    }
+
+    /// <summary>Waits until all local resources have stopped, except those that an operator put on hold.</summary>
+    public async Task WaitUntilResourcesStoppedAsync(RingHost host, CancellationToken cancellationToken)
+    {
+        for (var revision = StateHistory.LastRevision; !await host.QueryAsync(static ring => ring.Node.HasReleasedResources, cancellationToken); revision = StateHistory.LastRevision)
+            await StateHistory.WaitForNewerRevisionAsync(revision, cancellationToken);
+    }
+
+    /// <summary>Writes a final lease, so that the keeper's resources keep running after this daemon exits. Later renewals are ignored. Called on the ring thread.</summary>
+    /// <param name="until">The expiry of the final lease, in CLOCK_MONOTONIC nanoseconds.</param>
+    /// <param name="mayOthersAct">True if a node that was confirmed down could be powered on and gain quorum through a witness before the next daemon starts. The confirmations are then discarded, and the operator must confirm again.</param>
+    public void WriteFinalLease(long until, bool mayOthersAct)
+    {
+        if (mayOthersAct)
+        {
+            ConfirmedDownStore?.Save([]);
+            ConfirmedDownStore?.Dispose();
+            ConfirmedDownStore = null;
+        }
+
+        _isLeaseFinal = true;
+        _lease?.WriteDeadline(until);
+    }
+
+    /// <summary>Queues a command to start a resource. Called on the ring thread.</summary>
+    public void EnqueueResourceStart(ResourceSpec spec, ulong hold) => EnqueueCommand(new KeeperCommand.Start(spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive));
+
+    /// <summary>The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at the next renewal.</summary>
+    private long? LeaseLapseCount => _lease is { } page ? page.ExpiryCount + (LeasePage.MonotonicNowNs >= page.ReadDeadline() ? 1 : 0) : null;
+
+    /// <summary>Queues a command to stop a resource. Called on the ring thread.</summary>
+    public void EnqueueResourceStop(string name, ulong hold, TimeSpan? within) => EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
+
+    /// <summary>Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.</summary>
+    public void EnqueueFenceTask(PowerOrder order) => FenceTasks.Enqueue(order, order.Deed == PowerDeed.Ask ? null : LeaseLapseCount);
+
+    /// <summary>Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow from the state were queued.</summary>
+    /// <remarks>A node that was outside the previous view may have announced the same addresses, so network clients may still be sending to that node.</remarks>
+    public void AnnounceAddressesIfNewEra(FailoverState state)
+    {
+        if (_lease is null || !state.IsPrimary || state.Place.Era == _lastAnnouncedEra) return;
+        _lastAnnouncedEra = state.Place.Era;
+        EnqueueCommand(new KeeperCommand.Announce());
+    }
+
+    public void Dispose()
+    {
+        _lease?.Dispose();
+        ConfirmedDownStore?.Dispose();
+        ProbeClient.Dispose();
+    }
+
+    private void EnqueueCommand(KeeperCommand command)
+    {
+        if (Consumers?.TryHandleCommand(command) == true) return;
+        var commands = Volatile.Read(ref _commands).Writer;
+        if (!commands.TryWrite(command)) commands.TryComplete();
+    }
+
+    private static Channel<KeeperCommand> CreateCommandQueue() =>
+        Channel.CreateBounded<KeeperCommand>(new BoundedChannelOptions(CommandQueueCapacity) { SingleReader = true, SingleWriter = true });
+}

@@ -1,0 +1,102 @@
+using System.Net.Sockets;
+using System.Threading.Channels;
+using Membership.Keeper.Fencing;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper;
+
+/// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
+internal sealed class DaemonCommandServer(Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, KeeperLog log)
+{
+    /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
+    private const int QueuedEventsMax = 4096;
+
+    /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
+    private const int ConnectionsMax = 16;
+
+    private int _connectionCount;
+
+    /// <summary>Whether at least one connection is open.</summary>
+    public bool IsConnected => Volatile.Read(ref _connectionCount) > 0;
+
+    /// <summary>Accepts connections until cancelled, then waits until their queued events have been sent.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        List<Task> connections = [];
+        try
+        {
+            while (true)
+            {
+                var socket = await listener.AcceptAsync(cancellationToken);
+                connections.RemoveAll(static connection => connection.IsCompleted);
+                if (Interlocked.Increment(ref _connectionCount) <= ConnectionsMax)
+                {
+                    connections.Add(ServeAsync(socket, cancellationToken));
+                    connections[^1].LogOnFailure("serving a daemon connection");   // Not fatal: the daemon reconnects.
+                }
+                else
+                {
+                    Interlocked.Decrement(ref _connectionCount);
+                    socket.Dispose();
+                }
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(connections);
+        }
+    }
+
+    private async Task ServeAsync(Socket socket, CancellationToken cancellationToken)
+    {
+        await using var stream = new NetworkStream(socket, ownsSocket: true);
+        var events = Channel.CreateBounded<KeeperEvent>(new BoundedChannelOptions(QueuedEventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
+        var writing = WriteEventsAsync(stream, events.Reader);
+        writing.StopProcessOnFailure("writing to the daemon");   // Fatal: the daemon's commands would never get a response.
+        try
+        {
+            await ReadCommandsAsync(new LineReader(stream), events.Writer, cancellationToken);
+        }
+        catch (InvalidDataException e)
+        {
+            log.WriteLine($"closed a daemon connection: {e.Message}");
+            events.Writer.TryWrite(new KeeperEvent.Rejected(e.Message));
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
+        {
+            // The daemon disconnected, which is normal.
+        }
+        finally
+        {
+            events.Writer.TryComplete();
+            fencing.OnDisconnected(events.Writer);
+            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Interlocked.Decrement(ref _connectionCount);
+        }
+    }
+
+    private async Task ReadCommandsAsync(LineReader lines, ChannelWriter<KeeperEvent> events, CancellationToken cancellationToken)
+    {
+        while (await lines.ReadAsync(cancellationToken) is { } line)
+        {
+            if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
+            else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");   // Not awaited: a probe can take seconds.
+            else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events)) fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
+            else resources.HandleCommand(command, events);
+        }
+    }
+
+    /// <summary>Writes events to the daemon until the channel completes, then shuts the connection down.</summary>
+    private static async Task WriteEventsAsync(NetworkStream stream, ChannelReader<KeeperEvent> events)
+    {
+        try
+        {
+            await foreach (var keeperEvent in events.ReadAllAsync()) await stream.WriteAsync(KeeperJson.SerializeLine(keeperEvent));
+            stream.Socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
+        {
+            // The connection is closed. The read loop detects that too.
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using Membership.Keeper.Processes;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>The state of a systemd unit or script service.</summary>
+internal enum ServiceState
+{
+    /// <summary>The state could not be determined.</summary>
+    Unknown,
+
+    Stopped,
+
+    /// <summary>The service is being started or stopped.</summary>
+    Transitioning,
+
+    /// <summary>The service has exited, and its service manager is about to restart it.</summary>
+    Restarting,
+
+    Running,
+}
+
+/// <summary>The result of a service status query.</summary>
+/// <param name="Description">A predicate to follow the service's name in a message, such as <c>is failed (exit-code)</c>.</param>
+/// <param name="Restarts">The number of automatic restarts by the service manager since the last explicit start.</param>
+/// <param name="HasQueuedJob">Whether the service manager has a job for the service that is queued behind another job.</param>
+internal sealed record ServiceStatus(ServiceState State, string Description, int Restarts = 0, bool HasQueuedJob = false);
+
+/// <summary>Provides the start, stop and status commands for one kind of service. <see cref="ServiceResource"/> decides when to run them.</summary>
+internal interface IServiceCommands
+{
+    /// <summary>The service's name for messages, such as <c>unit nginx.service</c>.</summary>
+    string Name { get; }
+
+    /// <summary>The command that starts the service and exits when it has started.</summary>
+    IReadOnlyList<string> StartCommand { get; }
+
+    /// <summary>The command that stops the service and exits when it has stopped.</summary>
+    IReadOnlyList<string> StopCommand { get; }
+
+    /// <summary>The command that stops the service even if its service manager has queued the stop. Null if stops are never queued.</summary>
+    IReadOnlyList<string>? ImmediateStopCommand { get; }
+
+    IReadOnlyList<string> StatusCommand { get; }
+
+    /// <summary>The systemd unit that may be running the service, whoever started it. Null if there can be none.</summary>
+    string? Unit { get; }
+
+    /// <summary>Returns the commands to use once the service is known to run as a systemd unit.</summary>
+    /// <param name="parts">The units that run on behalf of this one, if it has no process of its own.</param>
+    IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts);
+
+    /// <summary>Whether a "stopped" status right after the start is final. If false, the service may still be coming up.</summary>
+    bool HasReliableStatus { get; }
+
+    /// <summary>Whether the program that starts the service exists on this node.</summary>
+    bool IsInstalled { get; }
+
+    /// <summary>Environment variables in addition to those that every program gets.</summary>
+    IReadOnlyDictionary<string, string>? Environment { get; }
+
+    /// <summary>Parses the exit status and output of the <see cref="StatusCommand"/> command.</summary>
+    ServiceStatus ParseStatus(ExitStatus exitStatus, string text);
+
+    /// <summary>Decides whether the service is stopped, after its stop command has exited.</summary>
+    /// <param name="queryStatus">Runs the <see cref="StatusCommand"/> command.</param>
+    Task<ServiceStatus> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceStatus>> queryStatus) => queryStatus();
+}

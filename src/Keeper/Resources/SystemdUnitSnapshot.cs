@@ -1,0 +1,112 @@
+using System.Globalization;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>A snapshot of a systemd unit's properties, used to decide where its workload runs and whether a stop has provably ended it.</summary>
+/// <remarks>Every conclusion depends only on the snapshot, so a restarted keeper reaches the same one.</remarks>
+internal sealed class SystemdUnitSnapshot
+{
+    /// <summary>The variable that a unit can set in <c>Environment=</c> to override <see cref="HasExternalWorkload"/>.</summary>
+    private const string WorkloadVariable = "MEMBERSHIP_WORKLOAD";
+
+    private const string QueriedProperties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
+        + "ExecStart,ExecStop,ExecStopPost,ExecMainPID,ExecMainCode,ExecMainStatus,ExecMainExitTimestampMonotonic,"
+        + "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,InactiveEnterTimestampMonotonic";
+
+    private const int CldExitedCode = 1;   // CLD_EXITED
+
+    private readonly Dictionary<string, string> _values;
+    private readonly IReadOnlyList<UnitExecCommand> _startCommands;
+    private readonly IReadOnlyList<UnitExecCommand> _stopCommands;
+    private readonly IReadOnlyList<UnitExecCommand> _stopPostCommands;
+
+    /// <param name="text">The output of <see cref="BuildQuery"/>.</param>
+    public SystemdUnitSnapshot(string text)
+    {
+        _values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
+            .DistinctBy(static pair => pair[0]).ToDictionary(static pair => pair[0], static pair => pair[1]);
+        _startCommands = UnitExecCommand.Parse(text, "ExecStart");
+        _stopCommands = UnitExecCommand.Parse(text, "ExecStop");
+        _stopPostCommands = UnitExecCommand.Parse(text, "ExecStopPost");
+    }
+
+    public string ActiveState => GetText("ActiveState");
+
+    public bool IsInactiveOrFailed => ActiveState is "inactive" or "failed";
+
+    public bool IsStopping => ActiveState == "deactivating";
+
+    public bool HasJob => GetText("Job") is not ("" or "0");
+
+    /// <summary>The unit's cgroup path, or empty if it has none.</summary>
+    public string CgroupPath => GetText("ControlGroup");
+
+    /// <summary>The PID of the unit's main process, or 0 if there is none.</summary>
+    public int MainPid => (int)GetNumber("MainPID");
+
+    /// <summary>The PID of the running <c>ExecStop=</c>, <c>ExecStopPost=</c> or <c>umount</c> command, or 0 if there is none.</summary>
+    public int StopCommandPid => IsStopping ? (int)GetNumber("ControlPID") : 0;
+
+    /// <summary>Whether the workload can outlive the unit's processes, as a container, a virtual machine or a mount does.</summary>
+    public bool HasExternalWorkload => DeclaresWorkload("external") || (!DeclaresWorkload("internal") && (HasNoMainProcess || CallsWorkloadManager));
+
+    /// <summary>Whether the unit has stop commands that must run, so that killing all its processes must not abort or skip them.</summary>
+    public bool NeedsStopCommands => !DeclaresWorkload("internal") && _stopCommands.Concat(_stopPostCommands).Any(static command => !command.OnlySignalsMainProcess);
+
+    /// <summary>Whether only the unit's main process can stop the external workload, by forwarding systemd's SIGTERM.</summary>
+    public bool NeedsSigterm =>
+        HasExternalWorkload && !HasNoMainProcess
+        && _stopCommands.All(static command => command.OnlySignalsMainProcess) && !_stopPostCommands.Any(static command => command.CallsWorkloadManager);
+
+    /// <summary>Whether the unit's stop commands may fail, and so prove nothing, if its processes have already been killed.</summary>
+    public bool StopNeedsLiveProcesses => HasExternalWorkload && NeedsStopCommands && HasNoMainProcess && GetText("Type") == "oneshot";
+
+    private bool CallsWorkloadManager =>
+        !_startCommands.Any(static command => command.RunsSupervisord) && _startCommands.Concat(StopCommands).Any(static command => command.CallsWorkloadManager);
+
+    private IReadOnlyList<UnitExecCommand> StopCommands => _stopCommands.Count > 0 ? _stopCommands : _stopPostCommands;
+
+    private bool HasNoMainProcess =>
+        GetText("RemainAfterExit") == "yes"
+        && (GetText("Type") == "oneshot" || GetNumber("ExecMainPID") == 0 || (HasMainExitedBeforeStop && GetNumber("ExecMainStatus") == 0));
+
+    /// <summary>Whether the main process exited while the unit was active, rather than as a result of the stop.</summary>
+    private bool HasMainExitedBeforeStop =>
+        GetNumber("ExecMainCode") == CldExitedCode
+        && (ActiveState == "active" || GetNumber("ExecMainExitTimestampMonotonic") <= GetNumber("ActiveExitTimestampMonotonic"));
+
+    private bool HasStarted => GetNumber("ActiveEnterTimestampMonotonic") >= GetNumber("InactiveExitTimestampMonotonic");
+
+    private bool WasKilled => GetText("Result") is "signal" or "core-dump" or "timeout" or "watchdog" or "oom-kill";
+
+    /// <summary>Returns the systemctl command whose output this class parses.</summary>
+    public static IReadOnlyList<string> BuildQuery(string unit) => [SystemdService.SystemctlPath, "show", $"--property={QueriedProperties}", "--", unit];
+
+    /// <summary>Returns why the workload of an inactive or failed unit may still be running, or null if it has ended.</summary>
+    /// <remarks>Stopping a failed unit runs no command, so the result stays the same until the unit is started or reset.</remarks>
+    /// <param name="since">When the resource was started, in CLOCK_MONOTONIC microseconds. Earlier failures belong to an earlier run.</param>
+    /// <param name="wasStartInterrupted">Whether the stop was requested while the unit was still starting.</param>
+    public string? GetUnconfirmedStopReason(long since, bool wasStartInterrupted)
+    {
+        if (ActiveState != "failed" || !HasExternalWorkload || GetNumber("InactiveEnterTimestampMonotonic") < since) return null;
+        if (NeedsSigterm && WasKilled) return "it was killed and has no ExecStop";
+        if (StopCommands.Count == 0) return null;
+        if (GetText("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
+
+        // systemd skips ExecStop when the start fails or the main process exits with an error. In that case the program itself has reported that it ended.
+        var hasEndedItself = HasStarted ? HasMainExitedBeforeStop && GetNumber("ExecMainStatus") != 0 : !WasKilled && !wasStartInterrupted;
+        var (stop, cleanup) = hasEndedItself
+            ? (_stopCommands.Where(static command => command.HasRun), _stopPostCommands.Where(static command => command.HasRun))
+            : (_stopCommands, _stopPostCommands);
+        return DescribeFailure("ExecStop", stop) ?? DescribeFailure("ExecStopPost", cleanup);
+    }
+
+    private static string? DescribeFailure(string setting, IEnumerable<UnitExecCommand> commands) =>
+        commands.FirstOrDefault(static command => !command.HasSucceeded) is { } failed ? $"its {setting} {failed.OutcomeDescription}" : null;
+
+    private bool DeclaresWorkload(string location) => GetText("Environment").Split(' ').Contains($"{WorkloadVariable}={location}");
+
+    private string GetText(string property) => _values.GetValueOrDefault(property, "");
+
+    private long GetNumber(string property) => long.TryParse(GetText(property), CultureInfo.InvariantCulture, out var number) ? number : 0;
+}

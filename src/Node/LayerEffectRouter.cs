@@ -1,0 +1,334 @@
+using Membership.Cpg;
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+using Membership.Totem;
+
+namespace Membership.Node;
+
+/// <summary>Routes each layer's effects to the other layers or to the host. Frames pass through immediately. Peer state changes are queued until the end
+/// of the input that caused them, so that no layer is re-entered while it iterates over its own state.</summary>
+internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes, DecisionLog? decisions)
+    : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
+{
+    /// <summary>Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how long clients can delay quorum, lock and resource messages.</summary>
+    public const int ClientQueueBytesMax = 1024 * 1024;
+
+    private readonly Queue<(byte Service, DeliveryLevel Level, LatencyHint LatencyHint, byte[] Payload)> _controlMessages = new();
+    private readonly Queue<PeerUpdate> _peerUpdates = new();
+    private INodeEffects _host = null!; // set by Begin before any other call
+    private Instant _now;
+    private bool _isSuspicionPending;
+    private bool _hasNewControlMessages;
+    private bool _isReformPending;
+    private NodeSet? _neighbours;
+    private NodeTable _nodes = nodes;
+    private NodeTable _hostNodes = nodes; // newer than _nodes while a reconfiguration is pending
+    private PendingSettings? _pendingSettings;
+
+    private sealed record PendingSettings(LinkOptions Links, TotemOptions Totem);
+
+    private readonly record struct PeerUpdate(NodeId Peer, IncarnationId Incarnation, PeerState State, PeerChangeReason Reason, NodeSet? ReachableNodes);
+
+    /// <summary>The number of control messages waiting for space in the ring's send queue. It is bounded by one view's quorum messages, one join list and the sessions' group requests.</summary>
+    public int WaitingControlMessageCount => _controlMessages.Count;
+
+    /// <summary>The kinds of deliveries since this property was last reset.</summary>
+    public DeliveryKinds DeliveredKinds { get; set; }
+
+    public void BeginInput(Instant now, INodeEffects host)
+    {
+        _now = now;
+        _host = host;
+    }
+
+    /// <summary>Schedules new settings, which the layers adopt once no member is between two rings. The host already uses the new node table, so node sets are translated for it until then.</summary>
+    public void Reconfigure(LinkOptions nextLinks, TotemOptions nextTotem)
+    {
+        _hostNodes = nextTotem.Nodes;
+        _pendingSettings = new PendingSettings(nextLinks, nextTotem);
+    }
+
+    private void ApplySettings(LinkOptions nextLinks, TotemOptions nextTotem)
+    {
+        _pendingSettings = null;
+        links.Flush(this);
+        _nodes = _hostNodes;
+        links.Reconfigure(_now, nextLinks, this);
+        totem.Reconfigure(_now, nextTotem, this);
+    }
+
+    /// <summary>Translates a set of the cores into the positions of the host's latest configuration.</summary>
+    public NodeSet ToHostPositions(NodeSet set) => ReferenceEquals(_nodes, _hostNodes) ? set : _hostNodes.TranslateSetFrom(set, _nodes);
+
+    private TotemLogEvent ToHostPositions(TotemLogEvent totemEvent) => ReferenceEquals(_nodes, _hostNodes) ? totemEvent : totemEvent switch
+    {
+        TotemLogEvent.ConsensusReached consensus => consensus with { Members = ToHostPositions(consensus.Members) },
+        TotemLogEvent.Committing committing => committing with { Members = ToHostPositions(committing.Members), Proposal = ToHostPositions(committing.Proposal) },
+        TotemLogEvent.CommitRefused refused => refused with { Proposed = ToHostPositions(refused.Proposed), LocalProposal = ToHostPositions(refused.LocalProposal) },
+        _ => totemEvent,
+    };
+
+    /// <summary>Passes queued peer state changes to the ring, and the ring's queued requests to the link layer, until nothing is left.</summary>
+    public void DrainPeerUpdates()
+    {
+        while (true)
+        {
+            if (_peerUpdates.TryDequeue(out var item)) ApplyPeerUpdate(item);
+            else if (_neighbours is { } neighbours)
+            {
+                _neighbours = null;
+                links.SetNeighbours(_now, neighbours, this);
+            }
+            else if (_isSuspicionPending)
+            {
+                _isSuspicionPending = false;
+                links.OnSuspicion(_now, this);
+            }
+            else if (_isReformPending)
+            {
+                _isReformPending = false;
+                totem.ForceNewRing(_now, this);
+            }
+            else if (_pendingSettings is { } next && totem.CanAdoptNodeTable(next.Totem.Nodes)) ApplySettings(next.Links, next.Totem);
+            else return;
+        }
+    }
+
+    /// <summary>Submits a client message. It is rejected while control messages are waiting for queue space, so that it cannot overtake them.</summary>
+    public SubmitResult SubmitClientMessage(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service)
+    {
+        FillRingSendQueue();
+        return _controlMessages.Count > 0 || totem.QueuedBytes >= Math.Max(ClientQueueBytesMax, totem.BytesPerTokenVisitMax) ? new SubmitResult(SubmitStatus.QueueFull, 0) : totem.Submit(header, payload, level, service);
+    }
+
+    /// <summary>The host's observer for the current input.</summary>
+    public INodeObserver Observer => _host.Observer;
+
+    /// <summary>Queues a replication message for safe delivery. The message is never rejected.</summary>
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => EnqueueControlMessage(RingServiceId.Quorum, payload, DeliveryLevel.Safe, latencyHint);
+
+    /// <summary>Queues a problem report for the hosts of all members and drops any earlier report that is still queued here. Hosts resend their report in each view.</summary>
+    public void SubmitProblemReport(ReadOnlySpan<byte> payload)
+    {
+        DropControlMessages(RingServiceId.ProblemReports);
+        EnqueueControlMessage(RingServiceId.ProblemReports, payload);
+    }
+
+    /// <summary>Notifies the ring that leases are in use, so that it no longer holds an idle token for long.</summary>
+    public void EnableLeases() => totem.HasLeases = true;
+
+    /// <summary>Raises the ring sequence number to the new era, so that the durable ring sequence reservation also keeps eras increasing across restarts.</summary>
+    public void EraBegan(ulong era)
+    {
+        totem.RaiseRingSequence(era, this);
+        _host.Observer.EraBegan(era);
+    }
+
+    public void TablesDiverged(NodeId node, LogPosition position) => _host.Observer.LogEvent(new NodeLogEvent.TablesDiverged(node, position));
+
+    public void PersistTables(PersistedTableState record) => _host.PersistTables(record);
+
+    /// <summary>Moves waiting control messages into the ring's send queue, and lets the ring send them if it holds the token.</summary>
+    public void DrainControlMessages()
+    {
+        while (_hasNewControlMessages)
+        {
+            _hasNewControlMessages = false;
+            FillRingSendQueue();
+            totem.FlushSubmittedMessages(_now, this); // may deliver, and deliveries may submit
+            DrainPeerUpdates();
+        }
+
+        if (_controlMessages.Count > 0) FillRingSendQueue();
+    }
+
+    private void FillRingSendQueue()
+    {
+        while (_controlMessages.TryPeek(out var next))
+        {
+            var status = (IsEssentialMessage(next.Service, next.Payload)
+                ? totem.SubmitStateExchangeMessage(next.Payload, next.Level, next.Service, next.LatencyHint)
+                : totem.Submit(next.Payload, next.Level, next.Service, next.LatencyHint)).Status;
+            if (status == SubmitStatus.QueueFull) return;
+            _controlMessages.Dequeue(); // also dropped if rejected because the node is leaving
+        }
+    }
+
+    /// <summary>Returns true for quorum messages and state exchange reports. They grow with the configuration, so they are exempt from a small ring.message_max.</summary>
+    /// <remarks>
+    /// A member with an older release discards them above that limit and then waits, which is safe. Operations and snapshot chunks are not
+    /// exempt, because a member that missed one would continue with a diverged table.
+    /// </remarks>
+    private static bool IsEssentialMessage(byte service, byte[] payload) =>
+        service == RingServiceId.Quorum && (payload[0] < ReplicationOptions.FirstResourceMessageKind || ReplicationNode.IsStateReport(payload));
+
+    private void NotifyReplicas(QuorumState state)
+    {
+        foreach (var replica in replicas) replica.OnQuorumState(_now, state);
+    }
+
+    private void EnqueueControlMessage(byte service, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
+    {
+        _controlMessages.Enqueue((service, level, latencyHint, payload.ToArray()));
+        _hasNewControlMessages = true;
+    }
+
+    /// <summary>
+    /// Drops a service's messages that have not reached the ring's send queue. This is safe for quorum and replication at a regular view: their
+    /// messages carry the ring id of their view and are ignored on any other ring (I32), and both layers resend what is needed in the new view.
+    /// Without the drop, stale messages would accumulate during repeated view changes in which no token rotates.
+    /// </summary>
+    private void DropControlMessages(byte service)
+    {
+        for (var left = _controlMessages.Count; left > 0; left--)
+        {
+            var waiting = _controlMessages.Dequeue();
+            if (waiting.Service != service) _controlMessages.Enqueue(waiting);
+        }
+    }
+
+    private void ApplyPeerUpdate(in PeerUpdate item)
+    {
+        if (item.ReachableNodes is { } row) totem.OnConnectivityReport(_now, item.Peer, item.Incarnation, row, this);
+        else totem.OnPeerStateChanged(_now, item.Peer, item.Incarnation, item.State, item.Reason, this);
+    }
+
+    void ILinkEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    {
+        var known = ToHostPositions(targets);
+        if (!known.IsEmpty) _host.Transmit(link, known, datagrams, segmentBytes);
+    }
+
+    void ILinkEffects.FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
+    {
+        while (_peerUpdates.TryDequeue(out var item)) ApplyPeerUpdate(item);
+        totem.OnPacket(_now, from, incarnation, frame, this);
+    }
+
+    void ILinkEffects.PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason)
+    {
+        _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, state, reason, null));
+        _host.Observer.LogEvent(new NodeLogEvent.Peer(peer, incarnation, state, reason));
+    }
+
+    void ILinkEffects.PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears) => _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, default, default, hears));
+
+    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state) => _host.Observer.LogEvent(new NodeLogEvent.Link(peer, link, state));
+
+    void ILinkEffects.FrameLimitChanged(int frameBytesMax) => totem.SetFrameSizeLimit(frameBytesMax);
+
+    void ILinkEffects.IncompatiblePeerDetected(NodeId peer, string local, string remote) => _host.Observer.LogEvent(new NodeLogEvent.Incompatible(peer, local, remote));
+
+    void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet) => links.Send(_now, targets, packet, this);
+
+    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => links.SendTo(_now, _nodes[target], packet, this);
+
+    void ITotemEffects.Flush() => links.Flush(this);
+
+    void ITotemEffects.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
+    {
+        switch (delivery.Service)
+        {
+            case RingServiceId.Groups:
+                DeliveredKinds |= DeliveryKinds.Groups;
+                groups.OnMessage(delivery, payload, this);
+                break;
+            case RingServiceId.Quorum when FindReplicaForMessage(payload) is { } replica:
+                DeliveredKinds |= replica.DeliveryKind;
+                replica.OnMessage(_now, delivery, payload);
+                break;
+            case RingServiceId.Quorum:
+                DeliveredKinds |= DeliveryKinds.Quorum;
+                quorum.OnMessage(_now, delivery, payload, this);
+                break;
+            case RingServiceId.ProblemReports: _host.Observer.ProblemReportReceived(delivery.Sender, payload); break;
+            default: _host.Observer.Deliver(delivery, payload); break;
+        }
+    }
+
+    /// <summary>Returns the replica that owns a message, or null if the message belongs to quorum.</summary>
+    private TableReplica? FindReplicaForMessage(ReadOnlySpan<byte> payload)
+    {
+        TableReplica? owner = null;
+        foreach (var replica in replicas)
+        {
+            if (payload.Length > 0 && payload[0] >= replica.FirstMessageKind) owner = replica;
+        }
+
+        return owner;
+    }
+
+    void ITotemEffects.InstallView(View view)
+    {
+        DeliveredKinds |= DeliveryKinds.View;
+        _host.Observer.InstallView(view);
+        if (!view.IsTransitional) DropControlMessages(RingServiceId.Quorum);
+        quorum.HasPeersWithoutVoterSets = links.HasWireVersion1Peers;
+        quorum.OnView(_now, view, this);
+        foreach (var replica in replicas) replica.OnView(_now, view, quorum.State, totem.GetLastTokenTimeBeforeRing(view.Id.Ring));
+        groups.OnView(view, this);
+    }
+
+    void ITotemEffects.RingConfirmed(RingId ring, Instant since)
+    {
+        quorum.OnRingConfirmed(ring, since);
+        var until = since + ReplicationOptions.LeaseDurationFor(quorum.ShortestLeases.LinkDown);
+        if (quorum.WitnessVotesExpireAt < until) until = quorum.WitnessVotesExpireAt;
+        foreach (var replica in replicas) replica.OnRingConfirmed(ring, until);
+    }
+
+    void IQuorumEffects.Submit(ReadOnlySpan<byte> payload) => EnqueueControlMessage(RingServiceId.Quorum, payload);
+
+    void IQuorumEffects.Changed(QuorumState state)
+    {
+        decisions?.Count(quorum.DecisionInput, state);
+        _host.Observer.QuorumChanged(state);
+        NotifyReplicas(state);
+    }
+
+    void IQuorumEffects.DetailsChanged(QuorumState state) => NotifyReplicas(state);
+
+    void IQuorumEffects.ConfigurationChanged(ClusterConfigurationState state) => _host.Observer.ConfigurationChanged(state);
+
+    void IQuorumEffects.ReadFile() => _host.Observer.ReloadRequested();
+
+    void IQuorumEffects.ReformRing() => _isReformPending = true;
+
+    void IQuorumEffects.Persist(QuorumRecord record) => _host.PersistQuorum(record);
+
+    void IQuorumEffects.ChangeDone(ulong tag, NodeText? error) => _host.Observer.QuorumChangeDone(tag, error);
+
+    SubmitResult ICpgEffects.Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level) =>
+        SubmitClientMessage(header, payload, level, RingServiceId.Groups);
+
+    void ICpgEffects.SubmitControl(ReadOnlySpan<byte> payload) => EnqueueControlMessage(RingServiceId.Groups, payload);
+
+    void ICpgEffects.Changed(GroupChange change) => _host.Observer.GroupChanged(change);
+
+    void ICpgEffects.Message(in GroupDelivery message, ReadOnlySpan<byte> payload) => _host.Observer.GroupMessage(message, payload);
+
+    void ICpgEffects.Dropped(ulong counter) => _host.Observer.GroupMessageDropped(counter);
+
+    void ITotemEffects.Failed(ulong counter) => _host.Observer.MessageFailed(counter);
+
+    void ITotemEffects.Reserve(ulong upTo) => _host.ReserveRingSequence(upTo);
+
+    void ITotemEffects.Neighbours(NodeSet neighbours)
+    {
+        _neighbours = neighbours;
+        _host.NeighboursChanged(ToHostPositions(neighbours));
+    }
+
+    void ITotemEffects.Suspect() => _isSuspicionPending = true;
+
+    void ITotemEffects.LogEvent(TotemLogEvent totemEvent) => _host.Observer.LogEvent(new NodeLogEvent.Ring(ToHostPositions(totemEvent)));
+
+    void ITotemEffects.Left()
+    {
+        // The ring has notified only its members. The link layer notifies all peers, so that none has to wait for a timeout.
+        links.Leave(_now, this);
+        _host.LeaveCompleted();
+    }
+}

@@ -1,0 +1,17 @@
+namespace Membership.Node;
+
+/// <summary>The ids that route each ring message to its layer.</summary>
+public static class RingServiceId
+{
+    /// <summary>Raw ring messages, used by tools and tests.</summary>
+    public const byte Raw = 0;
+
+    /// <summary>Quorum reports and quorum changes. Replication shares this service.</summary>
+    public const byte Quorum = 1;
+
+    /// <summary>Process groups.</summary>
+    public const byte Groups = 2;
+
+    /// <summary>The problem reports that the members' hosts exchange.</summary>
+    public const byte ProblemReports = 3;
+}

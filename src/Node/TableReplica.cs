@@ -1,0 +1,62 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+using Membership.Totem;
+
+namespace Membership.Node;
+
+/// <summary>The base class that connects a replicated table to the ring and to quorum. All replicas receive the same calls, so a new replicated table needs only a new subclass.</summary>
+internal abstract class TableReplica : IReplicationEffects
+{
+    /// <summary>The lowest message kind (first byte) of this replica. It owns all kinds below the next replica's first kind.</summary>
+    public abstract byte FirstMessageKind { get; }
+
+    /// <summary>The category under which this replica's messages are counted in <see cref="NodeInput"/>.</summary>
+    public abstract DeliveryKinds DeliveryKind { get; }
+
+    /// <summary>The replication protocol instance for this replica's tables.</summary>
+    public abstract ReplicationNode Replication { get; }
+
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
+    public abstract Instant NextDeadline { get; }
+
+    /// <summary>The connection to the ring and to the host.</summary>
+    protected LayerEffectRouter Router { get; private set; } = null!;   // set by Start before any other call
+
+    public void Start(Instant now, LayerEffectRouter wiring)
+    {
+        Router = wiring;
+        Replication.Start(now);
+    }
+
+    /// <summary>Called at the start of each input, before the input is processed.</summary>
+    public virtual void BeginInput(Instant now)
+    {
+    }
+
+    public virtual void OnTick(Instant now) => Replication.OnTick(now, this);
+
+    public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken) => Replication.OnView(now, view, quorum, lastToken, this);
+
+    public void OnQuorumState(Instant now, QuorumState quorum) => Replication.OnQuorumState(now, quorum, this);
+
+    public void OnRingConfirmed(RingId ring, Instant until) => Replication.OnRingConfirmed(ring, until, this);
+
+    public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload) => Replication.OnMessage(now, delivery, payload, this);
+
+    /// <summary>Completes pending work at the end of the input that began at <paramref name="now"/>.</summary>
+    public virtual void EndInput(Instant now) => Replication.PersistAndAcknowledge(this);
+
+    public abstract void Persist(PersistedTableState record);
+
+    public abstract void OperationDone(ulong number, LogPosition position);
+
+    /// <summary>Handles a lease renewal. Leases are now in use and depend on token rotation, so an idle ring must not hold the token for long.</summary>
+    public virtual void LeaseRenewed(Instant until) => Router.EnableLeases();
+
+    void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => Router.SubmitSafe(payload, latencyHint);
+
+    void IReplicationEffects.EraBegan(ulong era) => Router.EraBegan(era);
+
+    void IReplicationEffects.StateDiverged(NodeId node, LogPosition position) => Router.TablesDiverged(node, position);
+}

@@ -1,0 +1,34 @@
+using System.Diagnostics;
+using Membership.Cpg;
+using Proto = Membership.V1;
+
+namespace Membership.Requests;
+
+/// <summary>Converts process group types to their protobuf messages.</summary>
+public static class GroupProtoConverter
+{
+    /// <summary>Converts a group member to its protobuf message.</summary>
+    public static Proto.GroupMember ToProtoMember(GroupMember member) => new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
+
+    /// <summary>Converts a membership change to its protobuf message. Omits the handle and the group name, which are added per reader.</summary>
+    public static Proto.GroupMembership ToProtoMembership(GroupChange change) => new()
+    {
+        View = new Proto.View { Id = change.View.ToString(), Number = change.View.Ring.Sequence },
+        Members = { change.Members.Select(ToProtoMember) },
+        Joined = { change.Joined.Select(ToProtoMember) },
+        Left = { change.Left.Select(ToProtoMember) },
+        Reason = ToProtoReason(change.Reason),
+        Change = change.Change,
+    };
+
+    /// <summary>Converts the reason for a membership change to its protobuf value.</summary>
+    public static Proto.GroupReason ToProtoReason(GroupChangeReason reason) => reason switch
+    {
+        GroupChangeReason.Join => Proto.GroupReason.Join,
+        GroupChangeReason.Leave => Proto.GroupReason.Leave,
+        GroupChangeReason.ProcessDown => Proto.GroupReason.ProcessDown,
+        GroupChangeReason.NodeDown => Proto.GroupReason.NodeDown,
+        GroupChangeReason.NodeUp => Proto.GroupReason.NodeUp,
+        _ => throw new UnreachableException($"unexpected reason for a group membership change: {reason}"),
+    };
+}

@@ -1,0 +1,49 @@
+using Grpc.Core;
+using Membership.Requests;
+using Membership.V1;
+
+namespace Membership.Testing;
+
+/// <summary>The in-memory lock service of one test node, equivalent to the daemon's.</summary>
+internal sealed class InMemoryLockService(TestNode node) : LockService.LockServiceBase
+{
+    public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
+    {
+        var session = new TestLockSession(node);
+        context.CancellationToken.Register(session.ClientNotifiedOfLockLoss.SetResult);   // The client disposes the call once it has received the final status, which is after this method returns.
+        lock (node.World.Gate) node.OpenLockSession(session);
+        try
+        {
+            var reading = ReadRequestsAsync(session, requestStream, context.CancellationToken);
+            var writing = WriteResponsesAsync(session, responseStream, context.CancellationToken);
+            await (await Task.WhenAny(reading, writing).ConfigureAwait(false)).ConfigureAwait(false);
+            if (session.EndReason is { } why) throw new RpcException(new Status(StatusCode.Aborted, why));
+        }
+        finally
+        {
+            lock (node.World.Gate) node.CloseLockSession(session);
+        }
+    }
+
+    public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context)
+    {
+        lock (node.World.Gate) return Task.FromResult(LockRequestHandler.ListLocks(node.ProtocolStack, request));
+    }
+
+    private async Task ReadRequestsAsync(TestLockSession session, IAsyncStreamReader<HoldRequest> requests, CancellationToken cancellationToken)
+    {
+        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
+        {
+            lock (node.World.Gate)
+            {
+                if (!node.IsUp) throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
+                session.HandleRequest(requests.Current);
+            }
+        }
+    }
+
+    private static async Task WriteResponsesAsync(TestLockSession session, IServerStreamWriter<HoldResponse> responses, CancellationToken cancellationToken)
+    {
+        await foreach (var response in session.Responses.ReadAllAsync(cancellationToken).ConfigureAwait(false)) await responses.WriteAsync(response, cancellationToken).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,137 @@
+using Membership.Links;
+
+namespace Membership.Totem;
+
+/// <summary>A symmetric matrix, indexed by node table position, of the node pairs that have two-way contact.</summary>
+internal sealed class ConnectivityMatrix
+{
+    private readonly ulong[] _rows = new ulong[NodeTable.NodesMax];
+
+    public NodeSet Neighbours(int position) => new(_rows[position]);
+
+    public void Connect(int left, int right)
+    {
+        _rows[left] |= 1UL << right;
+        _rows[right] |= 1UL << left;
+    }
+
+    public void Clear() => Array.Clear(_rows);
+}
+
+/// <summary>Partitions nodes into fully connected memberships by repeatedly removing the best maximal clique.</summary>
+/// <remarks>The best clique has the most votes, then the most nodes, then the lexicographically lowest ids. Every node computes the same result from the same matrix.</remarks>
+internal sealed class MembershipCliqueFinder
+{
+    /// <summary>The number of search steps after which the search falls back to a greedy result. Realistic 64-node matrices need far fewer.</summary>
+    private const int SearchStepsMax = 20_000;
+
+    private readonly ulong[] _votes;
+    private NodeSet _bestClique;
+    private ulong _bestVotes;
+    private int _steps;
+
+    public MembershipCliqueFinder(int nodes, IReadOnlyList<ulong> votes)
+    {
+        _votes = new ulong[nodes];
+        for (var i = 0; i < nodes; i++) _votes[i] = i < votes.Count ? votes[i] : 1;
+    }
+
+    /// <summary>Partitions <paramref name="nodes"/> and returns the membership that contains <paramref name="self"/>.</summary>
+    public NodeSet FindMembershipOf(int self, NodeSet nodes, ConnectivityMatrix matrix)
+    {
+        var rest = nodes.With(self);
+        while (true)
+        {
+            var best = FindBestClique(rest, matrix);
+            if (best.Contains(self)) return best;
+            rest -= best;
+        }
+    }
+
+    /// <summary>Returns the total votes of the nodes in a set.</summary>
+    public ulong SumVotes(NodeSet nodes)
+    {
+        var sum = 0UL;
+        foreach (var position in nodes) sum += _votes[position];
+        return sum;
+    }
+
+    /// <summary>Returns true if <paramref name="candidate"/> has more votes than <paramref name="current"/>, or equal votes and more nodes.</summary>
+    public bool IsStronger(NodeSet candidate, NodeSet current)
+    {
+        var (candidateVotes, currentVotes) = (SumVotes(candidate), SumVotes(current));
+        return candidateVotes > currentVotes || (candidateVotes == currentVotes && candidate.Count > current.Count);
+    }
+
+    private NodeSet FindBestClique(NodeSet nodes, ConnectivityMatrix matrix)
+    {
+        _bestClique = NodeSet.Empty;
+        _bestVotes = 0;
+        _steps = 0;
+        ExtendClique(NodeSet.Empty, nodes, NodeSet.Empty, matrix);
+        return _bestClique;
+    }
+
+    // The Bron-Kerbosch algorithm with pivoting, which visits each maximal clique once.
+    private void ExtendClique(NodeSet clique, NodeSet candidates, NodeSet excluded, ConnectivityMatrix matrix)
+    {
+        if (candidates.IsEmpty && excluded.IsEmpty)
+        {
+            KeepCliqueIfBest(clique);
+            return;
+        }
+
+        if (++_steps > SearchStepsMax)
+        {
+            KeepCliqueIfBest(ExtendCliqueGreedily(clique, candidates, matrix));
+            return;
+        }
+
+        var pivot = ChoosePivot(candidates | excluded, candidates, matrix);
+        foreach (var node in candidates - matrix.Neighbours(pivot).Without(pivot))
+        {
+            var adjacent = matrix.Neighbours(node).Without(node);
+            ExtendClique(clique.With(node), candidates & adjacent, excluded & adjacent, matrix);
+            candidates = candidates.Without(node);
+            excluded = excluded.With(node);
+        }
+    }
+
+    private static int ChoosePivot(NodeSet from, NodeSet candidates, ConnectivityMatrix matrix)
+    {
+        var (best, most) = (from.FirstPosition, -1);
+        foreach (var node in from)
+        {
+            var adjacent = (matrix.Neighbours(node) & candidates).Count;
+            if (adjacent > most) (best, most) = (node, adjacent);
+        }
+
+        return best;
+    }
+
+    private static NodeSet ExtendCliqueGreedily(NodeSet clique, NodeSet candidates, ConnectivityMatrix matrix)
+    {
+        foreach (var node in candidates)
+        {
+            if (matrix.Neighbours(node).With(node).Contains(clique)) clique = clique.With(node);
+        }
+
+        return clique;
+    }
+
+    private void KeepCliqueIfBest(NodeSet clique)
+    {
+        var votes = SumVotes(clique);
+        if (!_bestClique.IsEmpty && !IsBetter(clique, votes)) return;
+        _bestClique = clique;
+        _bestVotes = votes;
+    }
+
+    private bool IsBetter(NodeSet clique, ulong votes)
+    {
+        if (votes != _bestVotes) return votes > _bestVotes;
+        if (clique.Count != _bestClique.Count) return clique.Count > _bestClique.Count;
+        var difference = new NodeSet(clique.Bits ^ _bestClique.Bits);
+        return !difference.IsEmpty && clique.Contains(difference.FirstPosition);
+    }
+}

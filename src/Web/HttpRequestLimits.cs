@@ -1,0 +1,20 @@
+namespace Membership.Web;
+
+/// <summary>Limits on unauthenticated HTTP requests. The daemon's HTTP endpoint and <c>mbr page</c> both enforce them.</summary>
+public static class HttpRequestLimits
+{
+    /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
+    public const int ConnectionsMax = 64;
+
+    /// <summary>The maximum length of a request line in bytes. A longer line is rejected with status 414.</summary>
+    public const int RequestLineBytesMax = 2048;
+
+    /// <summary>The maximum total size of a request's headers in bytes. Larger headers are rejected with status 431.</summary>
+    public const int HeaderBytesMax = 8192;
+
+    /// <summary>The maximum number of headers in a request. A request with more is rejected with status 431.</summary>
+    public const int HeadersMax = 32;
+
+    /// <summary>How long a client may take to send its request line and headers.</summary>
+    public static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(5);
+}

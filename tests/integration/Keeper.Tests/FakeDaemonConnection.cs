@@ -1,0 +1,93 @@
+using Membership.KeeperContract;
+using Membership.Namespaces;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Plays the daemon's role on a keeper connection: sends commands and records every event from the keeper.</summary>
+internal sealed class FakeDaemonConnection : IAsyncDisposable
+{
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly List<KeeperEvent> _events = [];
+    private readonly Task _reading;
+
+    public FakeDaemonConnection(KeeperConnection connection)
+    {
+        Connection = connection;
+        _reading = ReadAsync();
+    }
+
+    public KeeperConnection Connection { get; }
+
+    /// <summary>Whether the keeper has closed the connection.</summary>
+    public bool IsDisconnected => _reading.IsCompleted;
+
+    public IReadOnlyList<KeeperEvent> Events
+    {
+        get
+        {
+            lock (_events) return [.. _events];
+        }
+    }
+
+    /// <summary>Starts a shell script as a resource of type <c>process</c>.</summary>
+    public Task StartShellProcessAsync(string name, ulong hold, string script, string extraSettings = "", int stopTimeoutMs = 10_000) =>
+        StartResourceAsync(name, hold, $$"""{"command":["/bin/sh","-c",{{System.Text.Json.JsonSerializer.Serialize(script)}}]{{extraSettings}}}""", stopTimeoutMs);
+
+    public async Task StartResourceAsync(string name, ulong hold, string settings, int stopTimeoutMs = 10_000, string type = "process") =>
+        Assert.True(await Connection.SendAsync(new KeeperCommand.Start(name, hold, type, settings, stopTimeoutMs), CancellationToken.None));
+
+    /// <summary>Starts a virtual IP, such as 10.0.0.100/24, as the resource web-ip.</summary>
+    /// <param name="interfaceName">The network interface, or null to let the keeper choose it.</param>
+    public Task StartVirtualIpAsync(ulong hold, string address, string? interfaceName = null) =>
+        StartResourceAsync("web-ip", hold, $$"""{"address":"{{address}}"{{(interfaceName is null ? "" : $",\"interface\":\"{interfaceName}\"")}}}""", type: "ip");
+
+    /// <summary>Starts a simulated disk resource from the script <see cref="FakeWatchdogDevice.DiskScript"/>.</summary>
+    /// <param name="isExclusive">Whether the resource is exclusive, or null to omit the field as an older daemon does.</param>
+    public async Task StartDiskResourceAsync(string script, bool? isExclusive) =>
+        Assert.True(await Connection.SendAsync(new KeeperCommand.Start("disk", 1, "script", $$"""{"script":"{{script}}","arguments":["x"]}""", 500, Exclusive: isExclusive), CancellationToken.None));
+
+    /// <summary>Configures the node's watchdog device and returns the first watchdog status that the keeper reports.</summary>
+    public async Task<KeeperEvent.WatchdogStatus> ConfigureWatchdogAsync(string device, bool isTrusted = false)
+    {
+        Assert.True(await Connection.SendAsync(new KeeperCommand.ConfigureWatchdog(device, isTrusted), CancellationToken.None));
+        return await WaitForEventAsync<KeeperEvent.WatchdogStatus>();
+    }
+
+    public async Task StopResourceAsync(string name, ulong hold, long? stopTimeoutMs = null) => Assert.True(await Connection.SendAsync(new KeeperCommand.Stop(name, hold, stopTimeoutMs), CancellationToken.None));
+
+    /// <summary>Requests a scan and returns the names of the targets that are running although the keeper did not start them.</summary>
+    public async Task<IReadOnlyList<string>> ScanUnmanagedResourcesAsync(ulong number, params KeeperCommand.AddScanTarget[] targets)
+    {
+        foreach (var target in targets) Assert.True(await Connection.SendAsync(target, CancellationToken.None));
+        Assert.True(await Connection.SendAsync(new KeeperCommand.Scan(number), CancellationToken.None));
+        return (await WaitForEventAsync<KeeperEvent.ScanResult>(result => result.Number == number)).Names;
+    }
+
+    public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) => WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.Hold == hold);
+
+    public Task<KeeperEvent.Stopped> WaitForStoppedAsync(ulong hold) => WaitForEventAsync<KeeperEvent.Stopped>(keeperEvent => keeperEvent.Hold == hold);
+
+    /// <summary>Waits for the first event of the given type that satisfies the condition.</summary>
+    public async Task<T> WaitForEventAsync<T>(Func<T, bool>? condition = null)
+        where T : KeeperEvent
+    {
+        T? Find() => Events.OfType<T>().FirstOrDefault(keeperEvent => condition?.Invoke(keeperEvent) ?? true);
+        await Eventually.HoldsAsync($"the keeper send {typeof(T).Name}", WaitTimeout, () => Find() is not null, () => string.Join("; ", Events));
+        return Find()!;   // not null, because the wait succeeded
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Connection.DisposeAsync();
+        await _reading;
+    }
+
+    private async Task ReadAsync()
+    {
+        await foreach (var keeperEvent in Connection.ReadAsync(CancellationToken.None))
+        {
+            lock (_events) _events.Add(keeperEvent);
+        }
+    }
+}

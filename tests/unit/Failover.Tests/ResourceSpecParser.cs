@@ -1,0 +1,42 @@
+using System.Globalization;
+using Membership.Links;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Parses a one-line notation for resources, such as <c>db prefer=2,1 exclusive; web with=db failback=10s</c>.</summary>
+internal static class ResourceSpecParser
+{
+    public static ResourceSpec[] Parse(string line) => [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseOne)];
+
+    private static ResourceSpec ParseOne(string line)
+    {
+        var tokens = line.Split(' ');
+        return tokens.Skip(1).Aggregate(new ResourceSpec(tokens[0], "process", "{}"), ApplyOption);
+    }
+
+    private static ResourceSpec ApplyOption(ResourceSpec spec, string option)
+    {
+        var (key, value) = option.Split('=') is [var left, var right] ? (left, right) : (option, "");
+        return key switch
+        {
+            "prefer" => spec with { Prefer = ParseNodes(value) },
+            "only" => spec with { Only = ParseNodes(value) },
+            "with" => spec with { With = value },
+            "after" => spec with { After = value.Split(',') },
+            "apart" => spec with { ApartFrom = value.Split(',') },
+            "failback" when value == "always" => spec with { Failback = Failback.Always },
+            "failback" => spec with { Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(ParseNumber(value.TrimEnd('s'))) },
+            "restarts" => spec with { Restarts = ParseNumber(value) },
+            "probes" => spec with { Probes = value.Split(',') },
+            "type" => spec with { Type = value },
+            "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },   // the default for an exclusive resource in a configuration file
+            "fence" => spec with { FencesOnStopFailure = true },
+            "both" => spec with { ServesBothSides = true },
+            _ => throw new ArgumentException($"unknown resource option: {option}"),
+        };
+    }
+
+    private static NodeId[] ParseNodes(string list) => [.. list.Split(',').Select(node => new NodeId((ushort)ParseNumber(node)))];
+
+    private static int ParseNumber(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,133 @@
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using Xunit;
+
+namespace Membership.Repo.Tests;
+
+/// <summary>Checks that the documentation is complete, that its references resolve, and that no file contains details of a developer's machine.</summary>
+public partial class DocumentationTests
+{
+    public static TheoryData<string> Documents => [.. Repository.TextFiles.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];
+
+    [Theory]
+    [MemberData(nameof(Documents))]
+    public void Relative_links_point_to_existing_files(string path)
+    {
+        var folder = Path.GetDirectoryName(path) ?? "";
+        var broken = Link().Matches(WithoutCode(Repository.Read(path)))
+            .Select(found => found.Groups["target"].Value)
+            .Where(target => !target.Contains("://", StringComparison.Ordinal) && !target.StartsWith('#') && !target.StartsWith("mailto:", StringComparison.Ordinal))
+            .Select(target => target.Split('#')[0])
+            .Where(target => !Repository.Exists(Path.Combine(folder, target)));
+
+        Assert.Empty(broken);
+    }
+
+    [Theory]
+    [MemberData(nameof(Documents))]
+    public void Links_to_sections_name_existing_headings(string path)
+    {
+        var broken =
+            from found in Link().Matches(WithoutCode(Repository.Read(path)))
+            let parts = found.Groups["target"].Value.Split('#')
+            where parts.Length == 2 && !parts[0].Contains("://", StringComparison.Ordinal)
+            let page = parts[0].Length == 0 ? path : Path.Combine(Path.GetDirectoryName(path) ?? "", parts[0])
+            where !ReadAnchors(page).Contains(parts[1])
+            select found.Groups["target"].Value;
+
+        Assert.Empty(broken);
+    }
+
+    [Fact]
+    public void Index_lists_every_page_of_the_manual()
+    {
+        var index = Repository.Read("docs/README.md");
+        var pages = Repository.Files("docs", ".md").Select(static path => path["docs/".Length..]).Where(static page => page != "README.md" && !page.StartsWith("adr/", StringComparison.Ordinal));
+
+        Assert.All(pages, page => Assert.Contains($"({page})", index, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void No_file_contains_a_developer_path_or_a_package_registry_host()
+    {
+        var found =
+            from path in Repository.TextFiles
+            from line in Repository.ReadLines(path).Select((text, index) => (text, number: index + 1))
+            where LocalPathOrRegistryHost().IsMatch(line.text)
+            select $"{path}:{line.number}: {line.text.Trim()}";
+
+        Assert.Empty(found);
+    }
+
+    [Fact]
+    public void Every_NuGet_dependency_is_justified_in_the_dependencies_ADR()
+    {
+        var reasons = Repository.Read("docs/adr/0002-dependencies.md");
+        var packages = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
+            .Descendants("PackageVersion").Select(version => version.Attribute("Include")!.Value).ToList(); // restore fails if a PackageVersion has no Include
+
+        Assert.NotEmpty(packages);
+        Assert.All(packages, package => Assert.Matches($@"(?m)^\| `{Regex.Escape(package)}` \|.+\|", reasons));
+    }
+
+    [Fact]
+    public void Every_guarantee_names_tests_that_exist()
+    {
+        var projects = Repository.Files("tests", ".cs").GroupBy(path => path.Split('/')[2]).ToDictionary(group => group.Key, group => string.Concat(group.Select(Repository.Read)));
+        var violations = new List<string>();
+        foreach (var line in Repository.ReadLines("docs/guarantees.md").Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)))
+        {
+            var project = "";
+            var testCount = 0;
+            foreach (var name in InlineCode().Matches(line.Split('|')[2]).Select(found => found.Value.Trim('`')))
+            {
+                if (projects.ContainsKey(name)) project = name;
+                else if (projects.TryGetValue(project, out var code) && Regex.IsMatch(code, $@"(void|Task) {Regex.Escape(name)}\(")) testCount++;
+                else violations.Add($"{name} is not a test in \"{project}\": {line}");
+            }
+
+            if (testCount == 0) violations.Add($"the guarantee names no test: {line}");
+        }
+
+        Assert.Empty(violations);
+    }
+
+    // The exploration tests check that the named suites exist.
+    [Fact]
+    public void Every_guarantee_names_an_exploration_suite_or_explains_why_it_has_none()
+    {
+        var rows = Repository.ReadLines("docs/guarantees.md").Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)).ToList();
+
+        Assert.NotEmpty(rows);
+        Assert.All(rows, row => Assert.Matches(@"^ (`[a-z0-9-]+`|no suite: \S.+)", row.Split('|').ElementAtOrDefault(3) ?? ""));
+    }
+
+    [Fact]
+    public void Every_source_folder_has_a_readme()
+    {
+        var missing = Repository.Files("src", ".csproj").Select(path => path.Split('/')[1]).Distinct().Where(folder => !Repository.Exists($"src/{folder}/README.md"));
+
+        Assert.Empty(missing);
+    }
+
+    private static IEnumerable<string> ReadAnchors(string page) =>
+        from line in CodeBlock().Replace(Repository.Read(page), "").Split('\n')
+        where line.StartsWith('#')
+        let heading = line.TrimStart('#', ' ').ToLowerInvariant()
+        select string.Concat(heading.Where(static letter => char.IsLetterOrDigit(letter) || letter is ' ' or '-' or '_')).Replace(' ', '-');
+
+    private static string WithoutCode(string markdown) => InlineCode().Replace(CodeBlock().Replace(markdown, ""), "");
+
+    [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)")]
+    private static partial Regex Link();
+
+    [GeneratedRegex(@"(?ms)^\s*```.*?^\s*```")]
+    private static partial Regex CodeBlock();
+
+    [GeneratedRegex("`[^`\n]*`")]
+    private static partial Regex InlineCode();
+
+    // One letter of each word is in a character class, so that the pattern does not match this file.
+    [GeneratedRegex(@"(?<![\w.}])/([w]ork|[r]oot|[h]ome)/\w|[n]uget\.org|[n]pmjs\.(org|com)|[p]ypi\.org|[p]ythonhosted\.org|proxy\.[g]olang\.org|[c]rates\.io|[d]eb\.debian\.org")]
+    private static partial Regex LocalPathOrRegistryHost();
+}

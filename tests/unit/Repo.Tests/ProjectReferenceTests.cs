@@ -1,0 +1,100 @@
+using System.Xml.Linq;
+using Xunit;
+
+namespace Membership.Repo.Tests;
+
+/// <summary>Checks the project files against the projects and dependencies that docs/architecture.md allows.</summary>
+public class ProjectReferenceTests
+{
+    /// <summary>The projects that each project may reference. The permission is transitive.</summary>
+    private static readonly Dictionary<string, string[]> AllowedReferences = new()
+    {
+        ["Links"] = [],
+        ["Totem"] = ["Links"],
+        ["Quorum"] = ["Totem"],
+        ["Witness"] = ["Quorum"],
+        ["Cpg"] = ["Totem", "Quorum"],
+        ["Replication"] = ["Totem", "Quorum"],
+        ["Dlm"] = ["Replication"],
+        ["Failover"] = ["Replication"],
+        ["Node"] = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover"],
+        ["KeeperContract"] = [],
+        ["Linux"] = [],
+        ["Text"] = [],
+        ["Settings"] = ["Text"],
+        ["Keeper"] = ["KeeperContract", "Linux"],
+        ["Grpc"] = [],
+        ["Grpc.Server"] = ["Grpc"],
+        ["Proto"] = ["Grpc"],
+        ["Web"] = ["Proto"],
+        ["Requests"] = ["Node", "Proto"],
+        ["Daemon"] = ["Node", "Witness", "KeeperContract", "Grpc.Server", "Linux", "Settings", "Web", "Requests"],
+        ["Client"] = ["Grpc", "Proto"],
+        ["Testing"] = ["Requests", "Client"],
+        ["Cli"] = ["Client", "Linux", "Settings", "Web"],
+    };
+
+    private static readonly string[] ProtocolCores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
+
+    public static TheoryData<string> Projects =>
+        [.. Repository.Files("src", ".csproj").Concat(Repository.Files("proto", ".csproj"))];
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Project_references_only_the_projects_that_the_architecture_allows(string path)
+    {
+        var name = GetProjectName(path);
+
+        Assert.True(AllowedReferences.ContainsKey(name), $"{path} is not among the projects in docs/architecture.md");
+        var allowed = FindAllowedReferences(name);
+        var references = ReadIncludes(path, "ProjectReference").Select(GetProjectName);
+
+        Assert.Empty(references.Except(allowed));
+    }
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Only_protocol_cores_set_IsProtocolCore_and_they_reference_no_packages(string path)
+    {
+        var isCore = XDocument.Load(Path.Combine(Repository.Root, path)).Descendants("IsProtocolCore").Any(property => property.Value == "true");
+
+        Assert.Equal(ProtocolCores.Contains(GetProjectName(path)), isCore);
+        if (isCore) Assert.Empty(ReadIncludes(path, "PackageReference"));
+    }
+
+    // A linked source file would be a dependency that the check of project references cannot detect.
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Project_compiles_no_source_file_of_another_project(string path) =>
+        Assert.DoesNotContain(ReadIncludes(path, "Compile"), static file => file.Contains("..", StringComparison.Ordinal));
+
+    [Fact]
+    public void Every_project_is_in_the_solution()
+    {
+        var solution = Repository.Read("Membership.sln").Replace('\\', '/');
+        var missing = new[] { "src", "proto", "tests", "bench", "samples" }
+            .SelectMany(folder => Repository.Files(folder, ".csproj"))
+            .Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal));
+
+        Assert.Empty(missing);
+    }
+
+    private static HashSet<string> FindAllowedReferences(string project)
+    {
+        var reached = new HashSet<string>();
+        var pending = new Queue<string>(AllowedReferences[project]);
+        while (pending.TryDequeue(out var next))
+        {
+            if (!reached.Add(next)) continue;
+            foreach (var indirect in AllowedReferences[next]) pending.Enqueue(indirect);
+        }
+
+        return reached;
+    }
+
+    private static IEnumerable<string> ReadIncludes(string path, string itemType) =>
+        XDocument.Load(Path.Combine(Repository.Root, path)).Descendants(itemType).Select(element => element.Attribute("Include")?.Value ?? "?");
+
+    private static string GetProjectName(string path) =>
+        Path.GetFileNameWithoutExtension(path.Replace('\\', '/')).Replace("Membership.", "", StringComparison.Ordinal);
+}
